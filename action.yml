@@ -4,7 +4,7 @@ description: Fail a pull request that makes your service slower, or lose or dupl
 
 inputs:
   command:
-    description: What to run. gate compares the change with its base. drill injects faults, and needs neither a base nor the history. history gates a push, whatever its verdict, and adds a row to the branch spillway-history. setup only fills the cache.
+    description: What to run. gate compares the change with its base. check judges the profile's settings by its scenarios, and drill injects faults; these need neither a base nor the history. history gates a push, whatever its verdict, and adds a row to the branch spillway-history. setup only fills the cache.
     default: gate
   profile:
     description: The profile of your service, relative to working-directory.
@@ -37,8 +37,8 @@ runs:
         if [[ $BASE =~ ^0+$ ]]; then BASE=${DEFAULT_BRANCH:+refs/heads/$DEFAULT_BRANCH}; fi
         case $COMMAND in
           gate) name=spillway ;;
-          drill | history | setup) name=spillway-$COMMAND ;;
-          *) echo "::error::The input command must be gate, drill, history or setup."; exit 2 ;;
+          check | drill | history | setup) name=spillway-$COMMAND ;;
+          *) echo "::error::The input command must be gate, check, drill, history or setup."; exit 2 ;;
         esac
         case $COMMAND in
           gate | history) test -n "$BASE" || { echo "::error::This event has no base. Set the input base."; exit 2; } ;;
@@ -106,8 +106,12 @@ runs:
         mkdir -p "$OUT"
         code=0
         flags=(--out "$OUT" --markdown "$OUT/$COMMAND.md" --junit "$OUT/$COMMAND.xml")
-        test "$COMMAND" = drill || flags+=(--base refs/spillway/base --max-time "${SPILLWAY_MAX_TIME:-15m}")
-        "$RUNNER_TEMP/spillway-bin/spillway" "$COMMAND" "${flags[@]}" -- "$PROFILE" || code=$?
+        case $COMMAND in
+          gate) words=(gate --base refs/spillway/base --max-time "${SPILLWAY_MAX_TIME:-15m}") ;;
+          check) words=(plan --check) ;;
+          drill) words=(drill) ;;
+        esac
+        "$RUNNER_TEMP/spillway-bin/spillway" "${words[@]}" "${flags[@]}" -- "$PROFILE" || code=$?
         test -s "$OUT/$COMMAND.md" || echo "**NO VERDICT**: spillway ended with exit code $code. The job's log has the reason." >"$OUT/$COMMAND.md"
         cat "$OUT/$COMMAND.md" >>"$GITHUB_STEP_SUMMARY"
         exit "$code"

@@ -19,7 +19,7 @@ jobs:
       - uses: OWNER/spillway@COMMIT # after the steps that install your toolchain
         with:
           profile: load/spillway.yaml
-          command: ${{ github.event_name == 'push' && 'setup' || 'gate' }} # replace 'gate' with 'drill' to run only the drills
+          command: ${{ github.event_name == 'push' && 'setup' || 'gate' }} # replace 'gate' with 'check' to judge only the scenarios, or with 'drill' to run only the drills
   history: # keeps a CSV file and its page in the branch spillway-history; delete this job to do without
     if: github.event_name == 'push'
     needs: gate

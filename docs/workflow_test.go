@@ -323,11 +323,22 @@ func TestWorkflows_runDrillsAlone(t *testing.T) {
 	}
 }
 
+// The plan is refused before its first run, so it needs no servers.
+func TestAction_checksTheScenarios(t *testing.T) {
+	t.Parallel()
+	r := failingBase(t)
+	r.command, r.env = "check", append(r.env, "SPILLWAY_SCENARIO=surge")
+	r.serveComments("[]", http.StatusCreated)
+	if r.gitHub(); r.code != 2 || !strings.Contains(r.log, `--scenario "surge": the profile has no section plan`) {
+		t.Errorf("exit %d, log:\n%s", r.code, r.log)
+	}
+}
+
 func TestAction_rejectsUnknownCommand(t *testing.T) {
 	t.Parallel()
 	r := failingBase(t)
 	r.command = "sweep"
-	if r.gitHub(); r.code != 2 || r.log != "::error::The input command must be gate, drill, history or setup.\n" {
+	if r.gitHub(); r.code != 2 || r.log != "::error::The input command must be gate, check, drill, history or setup.\n" {
 		t.Errorf("exit %d, log:\n%s", r.code, r.log)
 	}
 }

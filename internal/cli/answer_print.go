@@ -54,6 +54,17 @@ func bindRenderer[T any](render func(io.Writer, T) error, value T) func(io.Write
 	return func(w io.Writer) error { return render(w, value) }
 }
 
+// markdownOf returns a function that writes an answer as Markdown, with its secrets masked.
+func markdownOf(ctx context.Context, value any, dir string) func(io.Writer) error {
+	return func(w io.Writer) error {
+		d, err := documentOf(value, dir)
+		if err == nil {
+			_, err = io.WriteString(w, secret.From(ctx).Redact(document.Markdown(d)))
+		}
+		return err
+	}
+}
+
 func documentOf(value any, dir string) (*document.Document, error) {
 	answer, err := report.AnswerOf(value, dir)
 	if err != nil {

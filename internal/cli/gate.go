@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -161,6 +160,10 @@ func (f *gateFlags) suggestNext(cmd *cobra.Command, args []string, r *gate.Repor
 	switch explain := r.ExplainCommand(); {
 	case explain != "":
 		return series.Next{Why: "to see an affected message", Command: explain}
+	case r.FailsScenario() && f.baseline == "":
+		return series.Next{Why: "to find the smallest change that meets the scenarios", Command: checkCommand(cmd.Context(), args[0], f.sets)}
+	case r.FailsPrediction() && f.baseline != "":
+		return f.suggestAccept(secret.From(cmd.Context()), args)
 	case r.StaysUndecided(), r.HasDefect() && r.Status == gate.Fail:
 		return series.Next{}
 	case f.results == "" && r.TooBusy():
@@ -172,6 +175,11 @@ func (f *gateFlags) suggestNext(cmd *cobra.Command, args []string, r *gate.Repor
 	default:
 		return suggestInspection(r.Comparison)
 	}
+}
+
+// checkCommand formats plan --check of a profile.
+func checkCommand(ctx context.Context, file string, sets []string) string {
+	return commandLine{profile: file}.withSets(maskFlags(secret.From(ctx), "set", sets)...).formatAs("plan") + " --check"
 }
 
 func needsMorePairs(r *gate.Report) bool {
@@ -209,16 +217,9 @@ func printGate(ctx context.Context, a *app, r *gate.Report, next series.Next, f 
 	answer.Reused = a.reuse.Reused()
 
 	examples := document.Note{Importance: document.Important, Label: "Example", Texts: r.ChangedRows()}
-	writeMarkdown := func(w io.Writer) error {
-		d, err := documentOf(answer, f.pairs.out)
-		if err == nil {
-			_, err = io.WriteString(w, document.Markdown(d))
-		}
-		return err
-	}
 	err := errors.Join(
 		a.giveAnswer(ctx, answer, answerOutput{dir: f.pairs.out, json: f.pairs.json, verbose: f.verbose, private: examples}),
-		writeFile(f.markdown, writeMarkdown),
+		writeFile(f.markdown, markdownOf(ctx, answer, f.pairs.out)),
 		writeFile(f.junit, bindRenderer(report.GateJUnit, r)),
 		writeFile(f.bench, bindRenderer(report.GateBenchmarks, r)),
 	)

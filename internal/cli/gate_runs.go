@@ -38,6 +38,7 @@ func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error
 		err := fmt.Errorf("%w after %s: more pairs may change the result", errUndecided, result.Plural(len(sides[0].Runs), "pair"))
 		return nil, exit.Invalid(report.Comparison.Busy().Explain(err))
 	default:
+		report.NoteScenarios(profile.Recorded(sides[0].Runs[0].Profile).Plan.ScenarioNames())
 		return report, nil
 	}
 }
@@ -158,7 +159,7 @@ func judgePairs(ctx context.Context, a *app, f *gateFlags, g gate.Gate, sides ga
 	a.reuse.Outputs = []string{f.markdown, f.junit, f.bench, f.csv}
 	var notComparable error // kept from runPairs, which would report it as an interrupt after Ctrl-C
 	err = a.runPairs(ctx, &f.pairs, "gate", sides.Profiles, gaterun.SideNames, func(rn *experiment.Runner, s *compare.Series) (err error) {
-		drills := gaterun.DrillOptions{Sides: sides, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Warnf: a.warn}
+		drills := gaterun.DrillOptions{Sides: sides, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Ask: askOfProfile, Warnf: a.warn}
 		if report, err = gaterun.RunSeries(ctx, g, rn, s, drills); errors.Is(err, gate.ErrNotComparable) {
 			notComparable = exit.Invalid(err)
 			err = nil

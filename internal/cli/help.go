@@ -52,11 +52,11 @@ var commandFlagGroups = map[string][]flagGroup{
 		{"Output", "out json quiet verbose"},
 	},
 	"spillway plan": {
-		{"Input", "from set busy-machine predict"},
-		{"Load and objectives", "rate size peak peak-for day traffic outage outage-of outage-class outage-calls backlog within slo"},
+		{"Input", "from set busy-machine check scenario predict"},
+		{"Load and objectives", "rate size peak peak-for day traffic outage outage-of outage-class outage-calls backlog within spare slo"},
 		{"Capacity", "max-connections start-time brokers queues disk memory"},
 		{"Runs", "verify verify-for max-rate"},
-		{"Output", "out json quiet verbose"},
+		{"Output", "out markdown junit json quiet verbose"},
 	},
 	"spillway compare": {
 		{"Comparison", "metric paired"},

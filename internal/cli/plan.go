@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/planrun"
@@ -33,9 +34,14 @@ type planFlags struct {
 
 	profile            string // to measure, instead of from
 	stdin              io.Reader
-	source             profile.Source // of profile, or of the first run of from
-	section            *profile.Plan  // nil if source has none
-	takenKeys          []string       // the flags that have their values from section
+	source             profile.Source   // of profile, or of the first run of from
+	section            *profile.Plan    // nil if source has none
+	question           profile.Question // the scenario of section that the other flags have taken
+	scenarios          []string
+	isCheck            bool
+	spare              int
+	markdown, junit    string
+	takenKeys          []string // the flags that have their values from section
 	from               []string
 	predict            string
 	rate               float64
@@ -67,8 +73,8 @@ type planFlags struct {
 func newPlan(a *app) *cobra.Command {
 	var f planFlags
 	cmd := &cobra.Command{
-		Use:   "plan {PROFILE | --from RESULT...}",
-		Short: "Size a service or workers for a load, a peak, a backlog or an outage",
+		Use:   "plan [PROFILE] [--from RESULT...]",
+		Short: "Size or check a service or workers for a load, a peak, a backlog or an outage",
 		Long: `Find the fewest instances or workers that meet every objective, with their prefetch and database
 connections. With a PROFILE, the plan makes the runs that it needs. With --from, it uses yours: for
 your own service, at two or more values of service.count.
@@ -84,7 +90,12 @@ It sizes each of topology.queues, and an objective may name a class. --set load.
 plans for messages of that class that wait at the start; limit their time with NAME.drain.
 
 The profile's section plan can hold the question: its keys are the flags for load, objectives and
-capacity, with underscores, and set. A flag overrides its key.
+capacity, with underscores, and set. A flag overrides its key. With a list plan.scenarios, the plan
+finds one set of settings that meets them all, and says which scenario decides each.
+
+--check changes nothing. It judges the profile's own settings in each scenario, from one short run,
+and gives the headroom of each, and the smallest change that mends a miss. With a PROFILE and
+--from, the runs only calibrate the model, and no server is needed.
 
 RESULT is the directory of a run, several runs, a search or a sweep. The plan starts from the
 settings of the first run, or from those that a sweep recommends. --set overrides them, and the plan
@@ -106,7 +117,9 @@ Exit codes:
   5    undecided, no usable runs, or a run is invalid
   6    environment error
   130  interrupted`,
-		Example: `  spillway plan spillway.yaml --rate 100 --peak 500 --peak-for 2h --outage 10m --slo 'age<15m'
+		Example: `  spillway plan examples/labels.yaml
+  spillway plan examples/labels.yaml --check --junit check.xml
+  spillway plan spillway.yaml --rate 100 --peak 500 --peak-for 2h --outage 10m --slo 'age<15m'
   spillway plan --from results/steady --rate 300 --slo 'p99<1s' --verify
   spillway plan --from results/steady --backlog 180000 --rate 50 --within 15m
   spillway plan --from results/steady --rate 8k --size 2KB --outage 10m --disk 50GB --slo 'age<15m'
@@ -122,10 +135,7 @@ Exit codes:
 			if f.predict != "" {
 				return runPrediction(cmd.Context(), a, &f)
 			}
-			if err := readSection(a, &f); err != nil {
-				return err
-			}
-			return f.mentionSection(runPlan(cmd.Context(), a, &f))
+			return runScenarios(cmd.Context(), a, &f)
 		},
 	}
 	f.addFlags(cmd, a.getenv)
@@ -158,6 +168,11 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	flags.Float64SliceVar(&f.day, "day", nil, "daily load curve, as comma-separated `fractions` of --rate for equal intervals")
 	flags.Int64Var(&f.backlog, "backlog", 0, "number of queued messages to drain; --rate is then the load that still arrives")
 	durationVar(flags, &f.within, "within", 0, "target drain time for --backlog, or else for the --outage, such as 15m")
+	flags.IntVar(&f.spare, "spare", 0, "number of workers or instances that may be lost, in each queue")
+	flags.BoolVar(&f.isCheck, "check", false, "judge the profile's own settings instead of planning")
+	flags.StringSliceVar(&f.scenarios, "scenario", nil, "comma-separated `names` of the items of plan.scenarios to take (default: all)")
+	flags.StringVar(&f.markdown, "markdown", "", "write the answer as Markdown to this `file`")
+	flags.StringVar(&f.junit, "junit", "", "write a JUnit XML test case for each scenario to this `file`")
 	flags.BoolVar(&f.verify, "verify", false, "run the recommended settings and compare predicted with measured values")
 	durationVar(flags, &f.verifyFor, "verify-for", 0, "length of the --verify run, after any outage (default 30s, longer at low rates)")
 	acceptSuffixes(flags, profile.Rate, "rate", "peak")
@@ -176,7 +191,7 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 func (f *planFlags) check(flags *pflag.FlagSet) error {
 	for _, name := range []string{
 		"rate", "size", "outage", "outage-of", "slo", "brokers", "queues", "disk", "memory", "day", "backlog", "within",
-		"verify", "verify-for", "peak", "peak-for", "traffic", "start-time", "max-connections",
+		"verify", "verify-for", "peak", "peak-for", "traffic", "start-time", "max-connections", "spare", "check", "scenario", "markdown", "junit",
 	} {
 		if f.predict != "" && flags.Changed(name) && sourceVariable(flags.Lookup(name)) == "" {
 			return fmt.Errorf("%w: --%s cannot be combined with --predict, which simulates the profile as it is; change the profile with --set",
@@ -190,51 +205,108 @@ func (f *planFlags) check(flags *pflag.FlagSet) error {
 	return nil
 }
 
-func runPlan(ctx context.Context, a *app, f *planFlags) error {
-	req, err := interrupt.Call(a.interrupted, f.readRequest)
+// runScenarios plans for the scenarios that the flags select, or checks them.
+func runScenarios(ctx context.Context, a *app, f *planFlags) error {
+	if err := readSection(a, f); err != nil {
+		return err
+	}
+	scenarios, err := f.selectScenarios()
 	if err != nil {
 		return err
 	}
-	a.warnOfLimits(f.slos)
-	if f.trafficDescription != "" {
-		fmt.Fprintln(a.stderr, f.trafficDescription)
+
+	if f.isCheck || len(scenarios) > 1 {
+		return runList(ctx, a, f, scenarios)
 	}
-	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan"), Progress: simulationProgress(a, f)}
-	pl.Ceiling = func(p *profile.Profile) experiment.Ceiling { return a.ceiling(&f.seriesFlags, p) }
-	pl.Question = planrun.Question{Section: f.section, OutageClass: f.outageClass, OutageCalls: f.outageCalls}
-	if err := checkPlanFiles(a, pl.Dir); err != nil {
+	return scenarios[0].mentionSection(runPlan(ctx, a, scenarios[0]))
+}
+
+func runPlan(ctx context.Context, a *app, f *planFlags) error {
+	pl, err := startPlanner(a, f, outputDir(f.out, "plan"))
+	if err != nil {
 		return err
 	}
-	if f.profile != "" {
-		err = pl.Measure(ctx, f.source, f.allSets(), planRunOptions(a, f))
-	} else {
-		err = interrupt.Do(a.interrupted, func() error { return pl.FromRuns(f.from, f.allSets()) })
-	}
+	err = computePlan(ctx, a, f, pl, pl)
 	if errors.Is(err, userservice.ErrClassObjective) {
 		return exit.Usage(fmt.Errorf("%w; this sweep shows which number of instances meets it: %s", err, f.sweepCommand(pl)))
 	}
 	if err != nil {
 		return err
 	}
-	for _, warning := range loader.Warnings(pl.Base.Profile) {
+
+	verdict := verifyPlan(ctx, a, f, pl)
+	pl.Plan.Next = f.suggestNext(pl)
+	return exit.WithWriteError(cmp.Or(verdict, exitOfPlan(pl.Plan)), printPlan(ctx, a, f, pl.Plan, pl.Dir, f.suggestSaving(pl, pl.Plan)))
+}
+
+// startPlanner returns the planner for the scenario of some flags.
+func startPlanner(a *app, f *planFlags, dir string) (*planrun.Planner, error) {
+	pl, err := interrupt.Call(a.interrupted, f.newPlanner)
+	if err != nil {
+		return nil, err
+	}
+	a.warnOfLimits(f.slos)
+	if f.trafficDescription != "" {
+		fmt.Fprintln(a.stderr, f.trafficDescription)
+	}
+
+	pl.Dir = dir
+	pl.Progress = simulationProgress(a, f)
+	pl.Ceiling = func(p *profile.Profile) experiment.Ceiling { return a.ceiling(&f.seriesFlags, p) }
+	if f.profile != "" {
+		pl.UseProfile(f.source, f.servers.brokerURI())
+	}
+	return pl, nil
+}
+
+// planning is a planrun.Planner or a planrun.List.
+type planning interface {
+	Measure(context.Context, profile.Source, []string, planrun.RunOptions) error
+	FromRuns(from, sets []string) error
+	WhyNotRun() string
+	Verify(context.Context, planrun.VerifyOptions) error
+}
+
+// computePlan makes the runs of a profile, or reads those of --from. first is the planner of the first scenario.
+func computePlan(ctx context.Context, a *app, f *planFlags, p planning, first *planrun.Planner) (err error) {
+	if err := cmp.Or(checkPlanFiles(a, first.Dir), checkWritable(f.markdown, f.junit)); err != nil {
+		return err
+	}
+	if len(f.from) == 0 {
+		err = p.Measure(ctx, f.source, f.allSets(), planRunOptions(a, f))
+	} else {
+		err = interrupt.Do(a.interrupted, func() error { return p.FromRuns(f.from, f.allSets()) })
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, warning := range loader.Warnings(first.Base.Profile) {
 		a.printOnce(warning)
 	}
-	var verdict error
-	switch why := pl.WhyNotRun(); {
+	return nil
+}
+
+// verifyPlan makes the runs of --verify. Its error replaces the exit code of the verdict.
+func verifyPlan(ctx context.Context, a *app, f *planFlags, p planning) error {
+	switch why := p.WhyNotRun(); {
 	case f.verify && why == "":
-		verdict = pl.Verify(ctx, planrun.VerifyOptions{RunOptions: planRunOptions(a, f), Length: f.verifyFor, ExplainsBusyMachine: !f.json})
+		return p.Verify(ctx, planrun.VerifyOptions{RunOptions: planRunOptions(a, f), Length: f.verifyFor, ExplainsBusyMachine: !f.json})
 	case f.verify:
 		a.warn("--verify: %s, so nothing is run", why)
 	}
+	return nil
+}
+
+func exitOfPlan(answer *plan.Plan) error {
 	switch {
-	case verdict != nil, pl.Plan.Met:
-	case pl.Plan.Undecided != "":
-		verdict = exit.Silent(result.ExitInvalid)
+	case answer.Met:
+		return nil
+	case answer.Undecided != "":
+		return exit.Silent(result.ExitInvalid)
 	default:
-		verdict = exit.Silent(result.ExitMissed)
+		return exit.Silent(result.ExitMissed)
 	}
-	pl.Plan.Next = f.suggestNext(pl)
-	return exit.WithWriteError(verdict, printPlan(ctx, a, f, pl))
 }
 
 func planRunOptions(a *app, f *planFlags) planrun.RunOptions {
@@ -269,40 +341,48 @@ func simulationProgress(a *app, f *planFlags) io.Writer {
 }
 
 // printPlan saves and prints the answer.
-func printPlan(ctx context.Context, a *app, f *planFlags, pl *planrun.Planner) error {
-	filesErr := saveDeployment(ctx, pl)
-	out := answerOutput{dir: pl.Dir, json: f.json, verbose: f.verbose, save: f.suggestSaving(pl)}
-	return cmp.Or(a.giveAnswer(ctx, pl.Plan, out), filesErr)
+func printPlan(ctx context.Context, a *app, f *planFlags, answer *plan.Plan, dir, save string) error {
+	filesErr := saveDeployment(ctx, answer, dir)
+	return cmp.Or(
+		a.giveAnswer(ctx, answer, answerOutput{dir: dir, json: f.json, verbose: f.verbose, save: save}),
+		filesErr,
+		writeFile(f.markdown, markdownOf(ctx, answer, dir)),
+		writeFile(f.junit, func(w io.Writer) error { return report.PlanJUnit(secret.From(ctx).Documents(w), answer) }),
+	)
 }
 
-// suggestSaving returns the command that writes the plan's settings into its profile, or "".
-func (f *planFlags) suggestSaving(pl *planrun.Planner) string {
-	recommends := pl.Plan.Met || (pl.Plan.Undecided != "" && len(pl.Plan.MissingRunSets) == 0)
-	if !recommends {
-		return ""
+// suggestSaving returns the command that writes the settings of a plan, or the fix of a check, into the profile. It may be "".
+func (f *planFlags) suggestSaving(pl *planrun.Planner, answer *plan.Plan) string {
+	sets := fixSets(answer)
+	if recommends := answer.Met || (answer.Undecided != "" && len(answer.MissingRunSets) == 0); recommends {
+		sets = answer.Sets()
 	}
+
 	var secrets secret.Set
 	pl.Base.Profile.AddSecrets(&secrets)
 	given := commandLine{profile: f.profile, names: pl.Base.Profile}.withSets(maskFlags(&secrets, "set", f.allSets())...)
-	return given.formatAsSave(pl.Plan.Sets())
+	if f.isCheck && answer.Met { // what was given is then the change
+		sets = f.sets
+	}
+	return given.formatAsSave(sets)
 }
 
 // saveDeployment writes the files that deploy a plan, and lists them in the plan. It removes such files
 // of an earlier plan, but leaves the user's own.
-func saveDeployment(ctx context.Context, pl *planrun.Planner) error {
-	files, err := deploy.Files(pl.Plan)
+func saveDeployment(ctx context.Context, answer *plan.Plan, path string) error {
+	files, err := deploy.Files(answer)
 	if err != nil {
 		return err
 	}
 
-	dir := owned.In(ctx, pl.Dir)
+	dir := owned.In(ctx, path)
 	for _, name := range []string{deploy.FileScaler, deploy.FileAlerts} {
 		if files[name] != nil {
 			if err := checkOwned(dir, deploy.Header, name); err != nil {
 				return err
 			}
 			err = dir.Write(owned.File{Name: name, Data: []byte(secret.From(ctx).Redact(string(files[name])))})
-			pl.Plan.Fleet.Files = append(pl.Plan.Fleet.Files, name)
+			answer.Fleet.Files = append(answer.Fleet.Files, name)
 		} else if dir.Check(deploy.Header, name) == nil {
 			err = dir.Remove(name)
 		}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/experiment/planrun"
 	"spillway/internal/report/deploy"
 	"spillway/internal/result"
 	"spillway/internal/sys/owned"
@@ -30,7 +29,7 @@ func TestPlan_destroysNoEditedScaler(t *testing.T) {
 	writeTestFile(t, filepath.Join(dir.Path, deploy.FileAlerts), "mine")
 	var backup owned.Backup
 	ctx := owned.NewContext(t.Context(), func(b owned.Backup) { backup = b })
-	must.Do(t, saveDeployment(ctx, &planrun.Planner{Dir: dir.Path, Plan: &plan.Plan{}})) // this plan has no such files
+	must.Do(t, saveDeployment(ctx, &plan.Plan{}, dir.Path)) // this plan has no such files
 
 	if got := must.Get(os.ReadFile(filepath.Join(backup.Dir, deploy.FileScaler+".bak")))(t); string(got) != edited {
 		t.Errorf("the backup has %q", got)

@@ -24,7 +24,7 @@ import (
 // questionFlags are the flags of a plan that no command with runs of its own takes with the same meaning.
 var questionFlags = []string{
 	"rate", "size", "backlog", "within", "outage", "outage-of", "outage-class", "outage-calls", "brokers", "queues", "disk", "memory", "day", "verify-for",
-	"peak", "peak-for", "traffic", "start-time", "max-connections",
+	"peak", "peak-for", "traffic", "start-time", "max-connections", "spare", "scenario", "markdown", "junit",
 }
 
 // commandLines returns the flags that the user has typed in two forms: for another plan from the same
@@ -32,12 +32,17 @@ var questionFlags = []string{
 func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLine) {
 	forPlan = captureWithExports(pl.Base.File, f.servers.flags, pl.Base.Profile).withoutFlags("from", "verify")
 	forRun = f.withSection(forPlan.withoutFlags(questionFlags...), pl)
+	forPlan.profile = ""
 	if f.profile == "" {
 		return forPlan, forRun
 	}
 
 	if f.profile != loader.Stdin {
 		forRun.profile = f.profile
+	}
+	if len(f.from) > 0 { // the runs have other settings, so the next plan needs the profile too
+		forPlan.profile = f.profile
+		return forPlan, forRun
 	}
 
 	// This plan has run a profile. The next one reads that run instead, so its flags must state what the profile did.
@@ -60,10 +65,10 @@ func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLi
 
 // suggestNext returns the commands to run after a plan. Each keeps the given flags that apply to it.
 func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
-	if f.profile != "" { // its runs serve the next question
+	forPlan, forRun := f.commandLines(pl)
+	if len(f.from) == 0 { // its runs serve the next question
 		f.from = []string{pl.Dir}
 	}
-	forPlan, forRun := f.commandLines(pl)
 
 	// With --verify, a run has tried the plan's settings. There is no verification if that run could not be judged.
 	run := pl.VerificationRun
@@ -163,6 +168,9 @@ func lengthText(length time.Duration) string {
 // planCommand formats a plan with the given flags.
 func planCommand(forPlan commandLine, from []string, verify bool) string {
 	words := slices.Concat([]string{"plan", "--from"}, from, forPlan.flagWords())
+	if forPlan.profile != "" {
+		words = slices.Insert(words, 1, forPlan.profile)
+	}
 	if verify {
 		words = append(words, "--verify")
 	}

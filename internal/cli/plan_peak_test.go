@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"slices"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -33,7 +33,7 @@ func TestPlan_plansAPeakWithAPercentileAsAConstantRate(t *testing.T) {
 			}
 			constant := ask("--rate", "90")
 			peak := ask("--rate", "15", "--peak", "90", "--peak-for", "1h")
-			if !slices.Equal(peak.Settings, constant.Settings) || len(peak.Settings) == 0 || peak.Verdict() != constant.Verdict() {
+			if !reflect.DeepEqual(peak.Settings, constant.Settings) || len(peak.Settings) == 0 || peak.Verdict() != constant.Verdict() {
 				t.Errorf("the peak is %s with %v, and the constant rate %s with %v", peak.Verdict(), peak.Sets(), constant.Verdict(), constant.Sets())
 			}
 			if peak.Asked.RatePerSecond != 90 || peak.Asked.ConstantPeakSeconds != 3600 || constant.Asked.ConstantPeakSeconds != 0 {

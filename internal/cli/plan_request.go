@@ -10,14 +10,15 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/experiment/planrun"
+	"spillway/internal/loader"
 	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 )
 
-// readRequest returns the question that the flags ask. Its errors have an exit code.
-func (f *planFlags) readRequest() (*plan.Request, error) {
+// newPlanner returns a planner with the question that the flags ask. Its errors have an exit code.
+func (f *planFlags) newPlanner() (*planrun.Planner, error) {
 	req, err := f.parseRequest()
 	if err == nil && f.traffic != "" {
 		err = f.readTraffic(req)
@@ -25,7 +26,19 @@ func (f *planFlags) readRequest() (*plan.Request, error) {
 	if err != nil {
 		return nil, exit.Usage(err)
 	}
-	return req, nil
+
+	q := &f.question
+	req.Name = q.Name
+	req.Conditions = q.Conditions
+	if q.Slower != 1 {
+		req.Slower = q.Slower
+		req.SlowerClass = q.SlowerClass
+	}
+	pl := &planrun.Planner{Request: *req, Question: planrun.Question{Path: q.Path, OutageClass: f.outageClass, OutageCalls: f.outageCalls}}
+	if f.section != nil || f.isCheck { // either makes objectives of the thresholds
+		pl.Question.Section = &q.Plan
+	}
+	return pl, nil
 }
 
 func (f *planFlags) parseRequest() (*plan.Request, error) {
@@ -35,7 +48,7 @@ func (f *planFlags) parseRequest() (*plan.Request, error) {
 	}
 	req := &plan.Request{
 		Rate: f.rate, Outage: f.outage, OutageOf: f.outageOf, Stacks: f.brokers, Queues: f.queues, Day: f.day, Backlog: f.backlog, Within: f.within,
-		Peak: f.peak, PeakFor: f.peakFor, StartTime: f.startTime, MaxConnections: f.maxConnections,
+		Peak: f.peak, PeakFor: f.peakFor, StartTime: f.startTime, MaxConnections: f.maxConnections, Spare: f.spare,
 	}
 	if err := cmp.Or(f.checkOutage(), f.checkValues()); err != nil {
 		return nil, err
@@ -90,7 +103,7 @@ func (f *planFlags) checkValues() error {
 
 // hasLoadBesidesRate reports whether a backlog, a traffic file or the profile's section plan says what to plan for.
 func (f *planFlags) hasLoadBesidesRate() bool {
-	return f.backlog != 0 || f.traffic != "" || f.section != nil
+	return f.backlog != 0 || f.traffic != "" || f.section != nil || f.isCheck
 }
 
 // parseBytesFlag parses a size with an optional unit. It returns 0 for "".
@@ -105,13 +118,15 @@ func parseBytesFlag(flag, text string) (float64, error) {
 	return x, nil
 }
 
-// takeArguments treats a single argument as a profile, unless there is --from, or it is a stored result.
+// takeArguments takes the first argument for a profile, unless it is a stored result. Without --from, it must be the only one.
 func (f *planFlags) takeArguments(args []string) {
-	isOnlySource := len(f.from) == 0 && len(args) == 1 && f.predict == ""
-	if isOnlySource && filepath.Base(args[0]) != result.FileResult {
-		if info, err := os.Stat(args[0]); err != nil || !info.IsDir() {
+	mayHaveProfile := f.predict == "" && (len(args) == 1 || (len(args) > 1 && len(f.from) > 0))
+	if mayHaveProfile && filepath.Base(args[0]) != result.FileResult {
+		info, err := os.Stat(args[0])
+		isFile := err == nil && !info.IsDir()
+		if isFile || args[0] == loader.Stdin || (err != nil && len(f.from) == 0) {
 			f.profile = args[0]
-			return
+			args = args[1:]
 		}
 	}
 	f.from = append(f.from, args...)

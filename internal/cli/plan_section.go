@@ -19,7 +19,7 @@ import (
 
 // This file merges the section plan of a profile with the flags. A flag overrides its key, and a key a variable.
 
-// readSection reads the profile, or the stored one of --from, and takes the question from its section plan.
+// readSection reads the profile, or the stored one of --from, with its section plan.
 func readSection(a *app, f *planFlags) (err error) {
 	if file := cmp.Or(f.profile, planrun.FirstProfile(f.from)); file != "" {
 		f.source, err = a.profileLoader().Source(file, f.stdin)
@@ -37,13 +37,20 @@ func readSection(a *app, f *planFlags) (err error) {
 	}
 
 	f.section = p.Plan
+	return nil
+}
+
+// withQuestion returns the flags with the values of a scenario.
+func (f *planFlags) withQuestion(q profile.Question) *planFlags {
+	f = new(*f)
+	f.question = q
 	f.takeLoad()
 	f.takeOutage()
 	f.takeCapacity()
-	if len(f.section.SLO) > 0 && !f.isTyped("slo") {
+	if len(q.SLO) > 0 && !f.isTyped("slo") {
 		f.slos = nil
 	}
-	return nil
+	return f
 }
 
 // isTyped reports whether one of the flags is on the command line.
@@ -79,9 +86,10 @@ func (f *planFlags) allSets() []string {
 }
 
 func (f *planFlags) takeLoad() {
-	s := f.section
+	s := &f.question
 	takeKey(f, "rate", &f.rate, s.Rate)
 	takeKey(f, "within", &f.within, s.Within)
+	takeKey(f, "spare", &f.spare, s.Spare)
 	if s.Backlog != nil {
 		takeKey(f, "backlog", &f.backlog, new(int64(*s.Backlog)))
 	}
@@ -104,7 +112,7 @@ func (f *planFlags) takeLoad() {
 
 // takeOutage leaves out the keys that describe another outage than the flags do.
 func (f *planFlags) takeOutage() {
-	s := f.section
+	s := &f.question
 	takeKey(f, "outage", &f.outage, s.Outage)
 	if f.isTyped("outage") && f.outage == 0 {
 		return
@@ -120,7 +128,7 @@ func (f *planFlags) takeOutage() {
 }
 
 func (f *planFlags) takeCapacity() {
-	s := f.section
+	s := &f.question
 	takeKey(f, "max-connections", &f.maxConnections, s.MaxConnections)
 	takeKey(f, "start-time", &f.startTime, s.StartTime)
 	takeKey(f, "brokers", &f.brokers, s.Brokers)
@@ -157,5 +165,9 @@ func (f *planFlags) mentionSection(err error) error {
 		return err
 	}
 	keys := strings.ReplaceAll(strings.Join(f.takenKeys, ", "), "-", "_")
-	return exit.Usage(fmt.Errorf("%w\n(set in the section plan of %s: %s)", e.Err, profile.Printable(f.source.Name), keys))
+	place := "the section plan"
+	if len(f.section.Scenarios) > 0 {
+		place = "the scenario " + f.question.Name
+	}
+	return exit.Usage(fmt.Errorf("%w\n(set in %s of %s: %s)", e.Err, place, profile.Printable(f.source.Name), keys))
 }

@@ -111,7 +111,7 @@ func mergedFlags(t *testing.T, file string, environment map[string]string, args 
 	must.Do(t, cmd.ParseFlags(args))
 	must.Do(t, a.applyEnvironment(cmd))
 	must.Do(t, readSection(a, f))
-	return f
+	return must.Get(f.selectScenarios())(t)[0]
 }
 
 func TestPlanSection_precedence(t *testing.T) {

@@ -289,6 +289,16 @@ setup:
   # definitions: definitions.json # if the service does not declare its queue: an export of RabbitMQ, such as init --uri writes
 {{- end}}
   sql: [] # SQL files or migration directories that create its tables
+{{- if not .URL}}
+# What the service must survive. "spillway plan" sizes it for these scenarios, and "plan --check" judges it by them:
+# plan:
+#   scenarios:
+#     - {name: day, slo: [p99<2s], spare: 1}
+#     - {name: surge, peak: 300/s, peak_for: 10m, slo: [age<5m]}
+{{- if not .Broker}}
+#     - {name: outage, outage: 5m, slo: [age<15m]}
+{{- end}}
+{{- end}}
 {{end}}`))
 
 // Write writes the files into dir, unless any of them exists. It returns the names of those besides

@@ -31,6 +31,7 @@ const (
 	NeverRecovers                      // none
 	Expires                            // seconds in the work queue, and its TTL
 	Overflows                          // messages in the work queue, and its maximum length
+	NoWorkerLeft                       // the workers or instances that are lost, and all
 )
 
 // Requirement identifies what a miss breaks.

@@ -28,6 +28,8 @@ const (
 type Scenario struct {
 	Setup
 
+	Name string // in plan.scenarios; may be ""
+
 	Rate float64 // total messages per second
 	// Arrivals is the arrival process, as in a profile. The default is poisson, because evenly
 	// spaced arrivals hide queueing delay.
@@ -46,6 +48,11 @@ type Scenario struct {
 	// If it is nil, they fail at once. The fault's own start and length are ignored.
 	Dependency *profile.Fault
 
+	Spare       int      // workers of each queue, or instances, that are lost throughout
+	Conditions  []string // arguments of --set; see In
+	Slower      float64  // the factor on the handler times; 0 is none
+	SlowerClass string   // the only class to which it applies; "" for all
+
 	SLOs   []profile.Threshold
 	Within time.Duration // maximum drain time of Backlog, or else of the outage; 0 means no objective
 
@@ -53,7 +60,7 @@ type Scenario struct {
 	LimitsAgeForPercentile bool          // LimitAgeForPercentiles has changed an objective
 }
 
-// Setup is what the user has said about the system, besides its profile. All scenarios of a question have the same.
+// Setup is what the user has said about the system, besides its profile.
 type Setup struct {
 	Size   int // body size in bytes
 	Stacks int // broker and database pairs that share the load, each as fast as the measured pair; at least 1
@@ -62,6 +69,10 @@ type Setup struct {
 	MaxConnections int // limit on the connections of all workers or instances to one database; 0 if unknown
 	// WorkerFault hits some of the built-in workers throughout, whatever its own start and length. The zero value hits none.
 	WorkerFault profile.Fault
+
+	// KeepsSettings asks about the settings as they are. No broker is added, and a search changes as little as it can.
+	KeepsSettings bool
+	Margin        float64 // replaces the safety margin of the calibration, unless it is 0
 
 	KeysSetByUser []string // profile keys, such as "workers.count", that the plan must not change
 	// StatedRetries has the --set arguments for topology.tiers and retry.attempts of a user's service. They only tell
@@ -97,8 +108,8 @@ func (s *Scenario) Check() error {
 		return fmt.Errorf("%w: invalid rate of %v messages per second", ErrRequest, s.Rate)
 	case s.Rate > maxPlannedRate:
 		return fmt.Errorf("%w: a rate of %s exceeds the maximum of %s messages per second", ErrRequest, format.Exact(s.Rate), format.Count(maxPlannedRate))
-	case s.Outage < 0, s.Size < 0, s.Stacks < 1, s.Queues < 1:
-		return fmt.Errorf("%w: --outage must not be negative, and --brokers and --queues must be 1 or more", ErrRequest)
+	case s.Outage < 0, s.Spare < 0, s.Size < 0, s.Stacks < 1, s.Queues < 1:
+		return fmt.Errorf("%w: --outage and --spare must not be negative, and --brokers and --queues must be 1 or more", ErrRequest)
 	case s.Outage > maxOutage:
 		return fmt.Errorf("%w: an outage of %v exceeds the maximum of %v", ErrRequest, s.Outage, maxOutage)
 	default:

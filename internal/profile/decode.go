@@ -119,7 +119,7 @@ func (d *decoder) list(n *node, v reflect.Value, path string) {
 		n.kind = sequence
 	}
 	if n.kind != sequence {
-		d.fail(n.at, path, "is %s; want a list%s", n.kind, listExamples[path])
+		d.fail(n.at, path, "is %s; want a list%s", n.kind, listExamples[strings.Replace(tablePath(path), ".scenarios[]", "", 1)])
 		return
 	}
 	if limit := maxItemsAt(path); len(n.items) > limit {

@@ -33,7 +33,7 @@ func (f *Field) quantity(t reflect.Type) Quantity {
 		return Rate
 	case t.Kind() != reflect.Float64:
 		return Count
-	case f.Range.High <= 1 || f.Path == "retry.tokens.ratio" || f.Path == "plan.day[]":
+	case f.Range.High <= 1 || f.Path == "retry.tokens.ratio" || strings.HasSuffix(f.Path, ".day[]"):
 		return Fraction
 	case isRelative:
 		return Share
@@ -68,6 +68,8 @@ func maxItemsAt(path string) int {
 		return 1000
 	case classesKey, queuesKey:
 		return maxClasses
+	case scenariosKey:
+		return maxScenarios
 	default:
 		return maxItems
 	}

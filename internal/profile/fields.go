@@ -8,7 +8,7 @@ import (
 
 // keyTable has one row per key, in the field order of Profile; a test checks that the two match. It is
 // read-only.
-var keyTable = withQueueBreakerKeys(withClassKeys(slices.Concat(inputKeys, systemKeys, scenarioKeys)))
+var keyTable = withScenarioKeys(withQueueBreakerKeys(withClassKeys(slices.Concat(inputKeys, systemKeys, scenarioKeys))))
 
 // inputKeys is the part of keyTable for the load, its messages and the user's service.
 var inputKeys = []Field{
@@ -262,7 +262,7 @@ var scenarioKeys = []Field{
 	{Path: "sweep.vary[].values[]", Doc: "One value.", Required: true},
 	{Path: "sweep.repeat", Doc: "Number of runs per cell.", Unit: "runs", Default: "2", Range: from(1, 100)},
 
-	{Path: "plan", Doc: "The question for `spillway plan`. Each key is the default of the flag with its name. Runs and gates ignore the section."},
+	{Path: "plan", Doc: "The question for `spillway plan`. Each key is the default of the flag with its name. `plan --check` and gates judge the settings of the profile by it, and runs ignore it."},
 	{Path: "plan.set", Doc: "Settings that apply only to the plan, before --set."},
 	{Path: "plan.set[]", Doc: "key=value, such as load.classes.newsletter.backlog=500k.", Required: true},
 	{Path: "plan.rate", Doc: "Total rate to plan for. The default is load.rate.", Unit: "messages/s", Range: from(0, 10_000_000)},
@@ -280,10 +280,17 @@ var scenarioKeys = []Field{
 	{Path: "plan.within", Doc: "Target drain time for backlog, or else for the outage.", Range: from(0, maxSeconds)},
 	{Path: "plan.slo", Doc: "Objectives to meet. Without any, they are the thresholds that a plan can predict. --slo replaces only those on its own measure."},
 	{Path: "plan.slo[]", Doc: "A threshold, such as reset.age<2s.", Required: true},
+	{Path: "plan.spare", Doc: "Number of workers or instances that may be lost. With topology.queues, each queue may lose as many.", Range: from(0, 1000)},
 	{Path: "plan.max_connections", Doc: "Database connections that all workers, or all instances of your service, may open.", Unit: "connections", Range: from(0, 1_000_000)},
 	{Path: "plan.start_time", Doc: "Time from when an autoscaler adds an instance until it consumes. The default is 1m.", Range: from(0, 24*3600)},
 	{Path: "plan.brokers", Doc: "Number of brokers that share the load, each with its own database. The default is 1.", Range: from(1, 1_000_000)},
 	{Path: "plan.queues", Doc: "Number of identical work queues per broker that share the load. Above 1, it cannot be combined with topology.queues. The default is 1.", Range: from(1, 1_000_000)},
 	{Path: "plan.disk", Doc: "Disk space that a broker may use before its alarm.", Unit: "bytes", Range: above(0, 1<<50)},
 	{Path: "plan.memory", Doc: "Memory that a broker may use before its alarm.", Unit: "bytes", Range: above(0, 1<<50)},
+	{Path: "plan.scenarios", Doc: "Up to 32 scenarios that the same settings must meet. The other keys of plan are their defaults. Without a list, the section is one scenario."},
+	{Path: "plan.scenarios[].name", Doc: "Name of the scenario: letters, digits, dashes and underscores.", Required: true, Pattern: namePattern},
+	{Path: "plan.scenarios[].set", Doc: "Conditions of this scenario, such as a backlog or a share of a class, a quota, failures, faults or network delays. They follow plan.set."},
+	{Path: "plan.scenarios[].set[]", Doc: "key=value, such as load.classes.newsletter.backlog=500k.", Required: true},
+	{Path: "plan.scenarios[].slower", Doc: "Factor on the handler times of the built-in workers.", Default: "1", Range: from(0.01, 1000)},
+	{Path: "plan.scenarios[].slower_class", Doc: "The only message class to which slower applies."},
 }

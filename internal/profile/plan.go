@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Plan is the question that the subcommand plan answers. Each key but Set is the default of the flag with its name; nil or
+// Plan is the question that the subcommand plan answers. Each key but Set and Scenarios is the default of the flag with its name; nil or
 // empty is none.
 type Plan struct {
 	Set            []string       `yaml:"set"` // key=value, as for --set
@@ -26,12 +26,14 @@ type Plan struct {
 	Backlog        *int           `yaml:"backlog"`
 	Within         *time.Duration `yaml:"within"`
 	SLO            []string       `yaml:"slo"` // with full paths, like Profile.Thresholds
+	Spare          *int           `yaml:"spare"`
 	MaxConnections *int           `yaml:"max_connections"`
 	StartTime      *time.Duration `yaml:"start_time"`
 	Brokers        *int           `yaml:"brokers"`
 	Queues         *int           `yaml:"queues"`
 	Disk           *float64       `yaml:"disk"`
 	Memory         *float64       `yaml:"memory"`
+	Scenarios      []Scenario     `yaml:"scenarios"`
 }
 
 // Values of plan.outage_calls.
@@ -45,14 +47,26 @@ func (d *decoder) completePlan(plan *Plan, source Source) {
 	if plan == nil {
 		return
 	}
-	d.expandThresholds(plan.SLO, "plan.slo", &Profile{}) // a plan shortens nothing that it predicts
 
-	if plan.Traffic != "" && !filepath.IsAbs(plan.Traffic) {
-		plan.Traffic = filepath.Join(filepath.Dir(source.Name), plan.Traffic)
-		if absolute, err := filepath.Abs(plan.Traffic); err == nil {
-			plan.Traffic = absolute
-		}
+	d.expandThresholds(plan.SLO, "plan.slo", &Profile{}) // a plan shortens nothing that it predicts
+	plan.Traffic = absoluteFrom(source, plan.Traffic)
+	for i := range plan.Scenarios {
+		s := &plan.Scenarios[i]
+		d.expandThresholds(s.SLO, join(scenariosKey, strconv.Itoa(i))+".slo", &Profile{})
+		s.Traffic = absoluteFrom(source, s.Traffic)
 	}
+}
+
+// absoluteFrom resolves a path, which may be "", from the directory of a profile.
+func absoluteFrom(source Source, path string) string {
+	if path == "" || filepath.IsAbs(path) {
+		return path
+	}
+	path = filepath.Join(filepath.Dir(source.Name), path)
+	if absolute, err := filepath.Abs(path); err == nil {
+		return absolute
+	}
+	return path
 }
 
 // ParsePlan returns the profile that a plan starts from: that of source with plan.set, and then with the overrides. Only its
@@ -72,13 +86,15 @@ func ParsePlan(source Source, sets []Set, checkObjective func(Threshold, *Profil
 		return nil, nil //nolint:nilnil // the section is optional
 	}
 	v := &validator{d: d}
-	planSets := v.checkPlanSets(plan.Set)
+	sets = slices.Concat(v.checkPlanSets(root, planKey, plan.Set), sets)
 
-	v.Profile = newDecoder(root).decodeWith(slices.Concat(planSets, sets))
+	v.Profile = newDecoder(root).decodeWith(sets)
 	v.Plan = plan
 	d.expandThresholds(v.Thresholds, "thresholds", v.Profile)
 	d.completePlan(plan, source)
-	v.checkPlanNames(checkObjective)
+	v.checkObjectives(planKey, plan.SLO, checkObjective)
+	v.checkClassAt("plan.outage_class", plan.OutageClass)
+	v.checkScenarios(newDecoder(root).treeWith(sets), checkObjective)
 
 	problems = slices.DeleteFunc(d.problems, func(p Problem) bool { return !isInPlan(p.Path) })
 	if len(problems) > 0 {
@@ -93,20 +109,24 @@ func isInPlan(path string) bool { return strings.HasPrefix(path+".", "plan.") }
 
 // decodeWith decodes a copy of the tree with overrides, without the rules.
 func (d *decoder) decodeWith(sets []Set) *Profile {
+	p := new(Profile)
+	d.value(d.treeWith(sets), reflect.ValueOf(p).Elem(), "")
+	return p
+}
+
+func (d *decoder) treeWith(sets []Set) *node {
 	tree := d.tree.clone()
 	for _, s := range sets {
 		d.apply(tree, s)
 	}
-	p := new(Profile)
-	d.value(tree, reflect.ValueOf(p).Elem(), "")
-	return p
+	return tree
 }
 
-// checkPlanSets tries each item of plan.set after those before it, and returns the valid ones.
-func (v *validator) checkPlanSets(texts []string) (valid []Set) {
-	trial := newDecoder(v.d.tree.clone())
+// checkPlanSets tries each item of a section's set after those before it, and returns the valid ones.
+func (v *validator) checkPlanSets(tree *node, section string, texts []string) (valid []Set) {
+	trial := newDecoder(tree.clone())
 	for i, text := range texts {
-		path := "plan.set." + strconv.Itoa(i)
+		path := section + ".set." + strconv.Itoa(i)
 		s, err := ParseSet(text)
 		if err != nil || isInPlan(s.Path) {
 			v.report(path, "%s is not key=value for another section, such as workers.count=3; quote an item that has a comma", quoteShort(text))
@@ -122,19 +142,22 @@ func (v *validator) checkPlanSets(texts []string) (valid []Set) {
 	return valid
 }
 
-// checkPlanNames checks the measures and the classes that the section names.
-func (v *validator) checkPlanNames(checkObjective func(Threshold, *Profile) error) {
-	for i, text := range v.Plan.SLO {
+// checkObjectives checks the measures and the classes in the slo of a section.
+func (v *validator) checkObjectives(section string, texts []string, check func(Threshold, *Profile) error) {
+	for i, text := range texts {
 		t, err := ParseThreshold(text)
 		if err == nil {
-			err = checkObjective(t, v.Profile)
+			err = check(t, v.Profile)
 		}
-		if path := "plan.slo." + strconv.Itoa(i); err != nil && v.valid(path) {
+		if path := section + ".slo." + strconv.Itoa(i); err != nil && v.valid(path) {
 			v.report(path, "%v", err)
 		}
 	}
+}
 
-	if err := v.Load.CheckClassName(v.Plan.OutageClass); v.Plan.OutageClass != "" && err != nil {
-		v.report("plan.outage_class", "%v", err)
+// checkClassAt checks a key that names a class, or is "".
+func (v *validator) checkClassAt(path, name string) {
+	if err := v.Load.CheckClassName(name); name != "" && err != nil {
+		v.report(path, "%v", err)
 	}
 }

@@ -170,15 +170,24 @@ func (m textMapper) apply(v reflect.Value, path, name string) {
 	}
 }
 
-// mappedPlan maps the values in plan.set, each under the name of its key.
+// mappedPlan maps the values in the sets of the section plan, each under the name of its key.
 func (m textMapper) mappedPlan(plan Plan) *Plan {
-	plan.Set = slices.Clone(plan.Set)
-	for i, set := range plan.Set {
-		if key, value, hasValue := strings.Cut(set, "="); hasValue {
-			plan.Set[i] = key + "=" + m("plan.set."+strconv.Itoa(i), key, value)
-		}
+	plan.Set = m.mappedSets(plan.Set, "plan")
+	plan.Scenarios = slices.Clone(plan.Scenarios)
+	for i, s := range plan.Scenarios {
+		plan.Scenarios[i].Set = m.mappedSets(s.Set, join(scenariosKey, strconv.Itoa(i)))
 	}
 	return &plan
+}
+
+func (m textMapper) mappedSets(sets []string, section string) []string {
+	sets = slices.Clone(sets)
+	for i, set := range sets {
+		if key, value, hasValue := strings.Cut(set, "="); hasValue {
+			sets[i] = key + "=" + m(section+".set."+strconv.Itoa(i), key, value)
+		}
+	}
+	return sets
 }
 
 func (m textMapper) applyToMap(v reflect.Value, path string) {

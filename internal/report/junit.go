@@ -9,8 +9,10 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/drill"
 	"spillway/internal/report/drilldoc"
+	"spillway/internal/report/plandoc"
 	"spillway/internal/result"
 )
 
@@ -31,6 +33,27 @@ func GateJUnit(w io.Writer, r *gate.Report) error {
 			testCase.Output = fmt.Sprintf("baseline %g, candidate %g, worse by %s, allowed %s", c.Row.A, c.Row.B, worseBy, allowed)
 		}
 		s.Cases = append(s.Cases, testCase)
+	}
+	return writeJUnit(w, s)
+}
+
+// PlanJUnit writes a test case for each scenario of a plan or a check. One that is undecided fails, as the command does.
+func PlanJUnit(w io.Writer, p *plan.Plan) error {
+	s := junitSuite{Name: "spillway plan"}
+	scenarios := p.Scenarios
+	if len(scenarios) == 0 {
+		scenarios = []*plan.Plan{p}
+	}
+
+	for _, scenario := range scenarios {
+		c := junitCase{Name: cmp.Or(scenario.Name, "plan"), Class: "spillway.plan", Output: oneLine(plandoc.Question(scenario))}
+		switch {
+		case scenario.Unverified != nil:
+			c.Failure = &junitReason{Message: oneLine("not verified: " + scenario.Unverified.Why)}
+		case !scenario.Met:
+			c.Failure = &junitReason{Message: oneLine(strings.ToLower(scenario.Verdict()) + ": " + cmp.Or(scenario.Undecided, strings.Join(scenario.Misses, "; ")))}
+		}
+		s.Cases = append(s.Cases, c)
 	}
 	return writeJUnit(w, s)
 }

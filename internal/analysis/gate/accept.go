@@ -20,7 +20,7 @@ func (c *Check) isSlowdown() bool {
 	}
 	t, err := profile.ParseThreshold(c.Name) // the check of a threshold is named by its expression
 	isSpeedThreshold := err == nil && isSpeed(t.Path)
-	return isSpeedThreshold || c.Name == checkCapacity
+	return isSpeedThreshold || c.Name == checkCapacity || c.Name == checkSimulatedCapacity
 }
 
 // isSpeed reports whether a metric is a latency, an age, a rate or a cost of a user's service. The rate of parked
@@ -68,6 +68,8 @@ func (r *Report) IgnoredTrailers() []string {
 		switch {
 		case namesNoCheck && a.name == checkCapacity:
 			continue // the trailer is sound, but the gate ended before it measured the capacity
+		case namesNoCheck && strings.HasPrefix(a.name, scenarioPrefix):
+			ignored = append(ignored, a.withoutEffect("it names no scenario that the change fails"))
 		case namesNoCheck:
 			ignored = append(ignored, a.withoutEffect("it names no cost, and no outcome or value that has changed"))
 		case !r.Checks[i].isMetric() && !a.isRelative:

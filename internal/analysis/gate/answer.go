@@ -94,6 +94,8 @@ func (r *Report) Answer(dir string) *Answer {
 		Conclusion: r.conclusion(),
 		Confidence: r.confidence(),
 		Scope:      r.scope(),
+		Scenarios:  r.prediction.Scenarios,
+		Simulated:  r.prediction.Simulated,
 		Base:       r.Base,
 		Changed:    r.Comparison.ChangedKeys(),
 		Trailers:   TrailersAnswer{Accepted: r.AcceptedFor, Ignored: r.IgnoredTrailers(), Suggested: r.SuggestedTrailers()},

@@ -31,8 +31,8 @@ const (
 var ErrNoBacklog = errors.New("no backlog is possible")
 
 // compareCapacity drains pairs until their checks are final. It may always make capacityPairs, and beyond those
-// as many as the gate's own limits leave.
-func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Check, error) {
+// as many as the gate's own limits leave. A capacity that is only shown takes one.
+func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison, isOnlyShown bool) ([]Check, error) {
 	if len(g.Metrics) > 0 {
 		return []Check{notChecked(checkCapacity, "--metric chooses what is judged")}, nil
 	}
@@ -46,7 +46,9 @@ func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Che
 	loop.CanStop = func(a, b compare.Side) bool {
 		nextEnd := time.Now().Add(time.Since(began) / time.Duration(len(a.Runs)))
 		isOutOfTime := len(a.Runs) >= capacityPairs && !g.deadline.IsZero() && nextEnd.After(g.deadline)
-		return isOutOfTime || allFinal(pairedRuns{a.Runs, b.Runs}.backlogChecks())
+		checks := pairedRuns{a.Runs, b.Runs}.backlogChecks()
+		checks[0].Final = checks[0].Final || isOnlyShown
+		return isOutOfTime || allFinal(checks)
 	}
 	a, b, err := loop.Go(ctx)
 	switch {

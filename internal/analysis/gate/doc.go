@@ -17,6 +17,7 @@
 //     route (an exchange and routing key), or is skipped. A skipped message is parked, or vanishes without a commit.
 //     For one outcome, a message is affected if it is skipped, or if it lacks that table, effect or event.
 //   - A table is listed if the profile names it in service.writes.effects. Its successor is its name after a rename.
+//   - A scenario is one of the profile's section plan. A model predicts it for each side; see Prediction.
 //   - A changed value is a column, or a field of an event, whose content differs between the sides.
 //   - A trailer is a line of a commit message that accepts an intended change. AcceptTrailer accepts every slowdown.
 //     An allowance (AllowTrailer) accepts one difference up to a bound: "Spillway-Allow: parked by 10%; REASON".

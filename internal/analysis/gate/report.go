@@ -24,6 +24,7 @@ type Report struct {
 
 	judgesCosts bool // see Gate.Counts
 	trailers    trailers
+	prediction  Prediction
 }
 
 // add judges further checks, and updates the verdict.

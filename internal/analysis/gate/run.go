@@ -23,6 +23,7 @@ type Gate struct {
 	AcceptFor  []string  // reasons for which a slowdown is accepted; see AcceptTrailer
 	Allowances []Trailer // the values of AllowTrailer, newest first
 	Drills     Drills    // Run adds them to the pairs; the zero value has none
+	Model      Model     // Run adds its prediction; the zero value has none
 	// LoggedError returns the error that the service has logged in a run, or "". It may be nil.
 	LoggedError func(*result.Result) string
 	// CompareValues compares the rows and events of a further pair, and returns what all pairs so far have shown.
@@ -46,9 +47,23 @@ const (
 // ErrNotComparable is wrapped by Run when the runs completed but cannot be compared.
 var ErrNotComparable = errors.New("the runs cannot be compared")
 
-// Run performs the pairs, with A as the baseline, and judges them. It returns the error of a run,
+// Run asks the model, performs the pairs, with A as the baseline, and judges them. It returns the error of a run,
 // or one that wraps ErrNotComparable.
 func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
+	prediction := &Prediction{}
+	if simulate := g.Model.Simulate; simulate != nil {
+		var err error
+		if prediction, err = simulate(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if failed := g.withoutPairs(prediction); failed != nil {
+		return failed, nil
+	}
+	return g.runPairs(ctx, loop, prediction)
+}
+
+func (g Gate) runPairs(ctx context.Context, loop compare.Loop, prediction *Prediction) (*Report, error) {
 	if g.CompareValues != nil {
 		g.values = &values.Findings{}
 	}
@@ -78,7 +93,7 @@ func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotComparable, err)
 	}
-	if err := g.addFurtherRuns(ctx, r); err != nil {
+	if err := g.addFurtherRuns(ctx, r, prediction); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -104,15 +119,26 @@ func (g Gate) withPairSeeds(run runFunc, runs map[string][]*result.Result) runFu
 	}
 }
 
-// addFurtherRuns measures the capacity, and runs the drills.
-func (g Gate) addFurtherRuns(ctx context.Context, r *Report) error {
+// addFurtherRuns measures the capacity, adds the prediction, and runs the drills.
+func (g Gate) addFurtherRuns(ctx context.Context, r *Report, prediction *Prediction) (err error) {
+	var checks []Check // the first is the capacity
+	var drains *pairedRuns
 	if g.Drain != nil && r.Comparable() && !failedForBehaviour(r) {
-		checks, err := g.compareCapacity(ctx, r.Comparison)
-		if err != nil {
+		if checks, err = g.compareCapacity(ctx, r.Comparison, prediction.meetsLoad()); err != nil {
 			return err
 		}
-		r.add(checks...)
+		drains = checks[0].drains
 	}
+
+	if g.Model.ByCapacity != nil {
+		prediction = g.Model.ByCapacity(fastestDrains(drains))
+	}
+	if drains != nil && checks[0].difference != nil && prediction.meetsLoad() {
+		checks[0].difference.harm = harmless
+	}
+	r.addPrediction(prediction)
+	r.add(checks...)
+
 	if len(g.Drills.Names) > 0 && r.needsDrills() {
 		return g.Drills.addTo(ctx, r)
 	}

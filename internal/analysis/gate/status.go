@@ -59,6 +59,7 @@ type Check struct {
 
 	scale        float64 // for a cost or a tail, the factor that converts Worse and Allowed to the metric's unit; else 0
 	standsAlone  bool    // Reason needs no name before it
+	isPredicted  bool    // a model has made it; see Prediction
 	isDiagnosis  bool    // Name is the code of a diagnosis that only the candidate has
 	isKey        bool    // Name is a changed profile key that never acted
 	isOutOfScope bool    // the gate does not judge it, so the headline does not name it

@@ -51,7 +51,7 @@ const outcomeMargin = 2.5
 
 // suggestedTrailer returns a trailer that accepts the change of a check, and little more.
 func (c *Check) suggestedTrailer() string {
-	if c.isValue() {
+	if c.isValue() || c.isScenario() {
 		return fmt.Sprintf("%s: %s; REASON", AllowTrailer, c.trailerName())
 	}
 	bound, relative := c.suggestedBound()
@@ -64,7 +64,7 @@ func (c *Check) suggestedBound() (bound float64, relative bool) {
 	switch {
 	case c.outcome != nil:
 		return c.outcome.shareBound(outcomeMargin), true
-	case c.Name == checkCapacity:
+	case c.Name == checkCapacity, c.isPredicted:
 		return 1 - (1-c.difference.share)/(1+c.difference.noise), true
 	}
 	// A count, such as statements per message, depends little on the machine, so its bound is in its own unit. So is

@@ -53,7 +53,7 @@ func readTrailers(reasons []string, allowances []Trailer) trailers {
 		case t.Malformed:
 			all.unreadable = append(all.unreadable, t.String()+` has no effect: a trailer starts its line, and reads "KEY: VALUE"`)
 		case !ok:
-			all.unreadable = append(all.unreadable, t.withoutEffect(`it must read "NAME by BOUND; REASON" or "value NAME; REASON"`))
+			all.unreadable = append(all.unreadable, t.withoutEffect(`it must read "NAME by BOUND; REASON", "value NAME; REASON" or "scenario NAME; REASON"`))
 		case !slices.ContainsFunc(all.allowances, func(newer allowance) bool { return newer.supersedes(&a) }):
 			all.allowances = append(all.allowances, a)
 		}
@@ -61,15 +61,15 @@ func readTrailers(reasons []string, allowances []Trailer) trailers {
 	return all
 }
 
-// The two forms of an AllowTrailer, such as "parked by 5%" and "value orders.total". A reason may follow either.
+// The two forms of an AllowTrailer, such as "parked by 5%", and "value orders.total" or "scenario surge". A reason may follow either.
 var (
 	boundSyntax = regexp.MustCompile(`^(\S.*?)\s+by\s+\+?(\d+(?:\.\d+)?)\s*(%?)(?:\s*[;:]|,\s|\s*$)`)
-	valueSyntax = regexp.MustCompile(`^value\s+([^;]+?)\s*(?:;|$)`)
+	valueSyntax = regexp.MustCompile(`^(value|scenario)\s+([^;]+?)\s*(?:;|$)`)
 )
 
 func parseAllowance(t Trailer) (allowance, bool) {
 	if match := valueSyntax.FindStringSubmatch(t.Value); match != nil {
-		return allowance{Trailer: t, name: valuePrefix + match[1], bound: 1, isRelative: true}, true
+		return allowance{Trailer: t, name: match[1] + " " + match[2], bound: 1, isRelative: true}, true
 	}
 	match := boundSyntax.FindStringSubmatch(t.Value)
 	if match == nil {

@@ -30,6 +30,7 @@ const (
 	KindMetric    Kind = "metric" // also one that no run has
 	KindValidity  Kind = "validity"
 	KindCapacity  Kind = "capacity"
+	KindPredicted Kind = "predicted" // a scenario, the simulated capacity, or the survived outage
 	KindDrill     Kind = "drill"
 	KindOutcome   Kind = "outcome" // also the values that are new
 	KindValue     Kind = "value"
@@ -87,6 +88,8 @@ func (r *Report) kindOf(c *Check) Kind {
 		return KindValidity
 	case c.Name == checkCapacity:
 		return KindCapacity
+	case c.isPredicted:
+		return KindPredicted
 	case c.isDrill():
 		return KindDrill
 	case c.outcome != nil, c.Name == checkNewValues:

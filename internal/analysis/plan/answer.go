@@ -77,6 +77,18 @@ type Plan struct {
 	Retries  []RetryRow `json:"retries,omitempty"`  // for an outage, changed retries or objectives of a class: the current settings, and the recommended ones if they differ
 	Scenario *Scenario  `json:"scenario,omitempty"` // for the built-in workers
 
+	// A check, and a plan for several scenarios, has a plan for each, and no figures of its own.
+	Scenarios  []*Plan   `json:"scenarios,omitempty"`
+	IsCheck    bool      `json:"check,omitempty"`                  // the settings were judged, and not searched for
+	Conflict   []string  `json:"conflict,omitempty"`               // a scenario that no settings meet, or two that none meet together
+	Fix        []Setting `json:"fix,omitempty"`                    // the smallest change that mends a check
+	TestedRate float64   `json:"tested_rate_per_second,omitempty"` // the highest that a run of the built-in workers reached
+
+	// These are set only for such a scenario.
+	Name         string    `json:"name,omitempty"`
+	Headroom     *Headroom `json:"headroom,omitempty"`
+	MarginMisses []string  `json:"margin_misses,omitempty"` // if handlers and servers are slower by Certainty.Margin
+
 	// These are set only for the built-in workers.
 	Implied      []Implied `json:"implied,omitempty"`
 	Offer        *Option   `json:"offer,omitempty"`                    // for a missed plan: a change that it does not make, and that meets the objectives
@@ -111,6 +123,7 @@ func New(req Request) *Plan {
 	return &Plan{
 		Schema:  Schema,
 		Command: Command,
+		Name:    req.Name,
 		Asked: Asked{
 			RatePerSecond: req.Rate,
 			SizeBytes:     req.Size,
@@ -122,6 +135,10 @@ func New(req Request) *Plan {
 			Backlog:       req.Backlog,
 			WithinSeconds: req.Within.Seconds(),
 			TrafficFile:   req.TrafficFile,
+			Spare:         req.Spare,
+			Slower:        req.Slower,
+			SlowerClass:   req.SlowerClass,
+			Conditions:    req.Conditions,
 
 			ConstantPeakSeconds: req.ConstantPeakFor.Seconds(),
 		},
@@ -190,7 +207,7 @@ func (p *Plan) ImpliedObjectives() []Implied {
 	switch {
 	case len(p.Implied) > 0:
 		return p.Implied
-	case len(p.Objectives) == 0 && p.Asked.Backlog == 0 && p.Fleet == nil:
+	case len(p.Objectives) == 0 && p.Asked.Backlog == 0 && p.Fleet == nil && len(p.Scenarios) == 0:
 		return []Implied{{KeepUpWithLoad, true}}
 	default:
 		return nil
@@ -230,7 +247,12 @@ type Asked struct {
 	Backlog       int64   `json:"backlog_messages"`
 	WithinSeconds float64 `json:"within_seconds"` // maximum drain time; 0 means no objective
 
-	WorkerFault string       `json:"worker_fault,omitempty"` // what a fault does to some workers throughout
+	WorkerFault string   `json:"worker_fault,omitempty"` // what a fault does to some workers throughout
+	Spare       int      `json:"spare,omitempty"`        // the workers or instances that are lost
+	Slower      float64  `json:"slower,omitempty"`       // the factor on the handler times
+	SlowerClass string   `json:"slower_class,omitempty"`
+	Conditions  []string `json:"conditions,omitempty"` // the set of a scenario
+
 	Campaigns   []Campaign   `json:"campaigns,omitempty"`
 	TrafficFile *TrafficFile `json:"traffic_file,omitempty"` // null without --traffic
 	// ConstantPeakSeconds is the length of a peak that was planned as the constant RatePerSecond; otherwise 0.
@@ -283,6 +305,8 @@ type Setting struct {
 	Reason  string `json:"reason"`
 	Current string `json:"current,omitempty"` // the value before the plan, but after --set, for the built-in workers
 	Queue   string `json:"queue,omitempty"`   // the item of topology.queues whose workers it is for
+	// DecidedBy has the scenarios that need the value, if there are several.
+	DecidedBy []string `json:"decided_by,omitempty"`
 	// Before is the value without any --set. It is nil if that equals Current, and "" if there is none or it is unknown.
 	Before *string `json:"before,omitempty"`
 }

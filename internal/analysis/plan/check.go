@@ -111,6 +111,9 @@ func (check *Check) DescribeLoad() string {
 	if backlog := load.TotalBacklog(); backlog > 0 {
 		text = fmt.Sprintf("a backlog of %s, and %s", result.Plural(int(backlog), "message"), text)
 	}
+	if spare := check.Request.Spare; spare > 0 {
+		text += fmt.Sprintf(", without the %d spare", spare)
+	}
 	if n := check.Plan.Asked.Stacks * check.Plan.Asked.Queues; n > 1 {
 		text += fmt.Sprintf(", on one of the %d work queues", n)
 	}

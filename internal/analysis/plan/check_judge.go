@@ -39,6 +39,7 @@ func (check *Check) Judge(r *result.Result, directory string) {
 		Bottleneck: r.Bottleneck.String(),
 	}
 
+	predictedMisses := check.Plan.Misses
 	check.Plan.Verification = verification
 	if check.OnlyRefutes { // the run had less than the planned load
 		check.judgeScaledDown(verification, r)
@@ -52,9 +53,12 @@ func (check *Check) Judge(r *result.Result, directory string) {
 	}
 
 	check.judgePrediction(verification)
+	if len(predictedMisses) > 0 { // only a check runs such settings, and its run may be too short to show the miss
+		check.Plan.MarkUndecided("the verification run has met what the prediction misses: " + predictedMisses[0])
+	}
 }
 
-// ExpectsToHold reports whether a run would confirm the plan if it went as predicted. worst has the highest figures of
+// ExpectsToHold reports whether a run would confirm the plan's verdict if it went as predicted. worst has the highest figures of
 // that prediction.
 func (check *Check) ExpectsToHold(predicted, worst *result.Result) bool {
 	trial := *check
@@ -64,7 +68,12 @@ func (check *Check) ExpectsToHold(predicted, worst *result.Result) bool {
 	model.SpareAbsentClasses(outcomes, predicted)
 
 	onlyRunParks := worst.Messages.Parked > 0 && result.OrZero(check.Plan.Simulated.Parked) == 0
-	return !onlyRunParks && len(model.MissedObjectives(objectives, outcomes)) == 0
+	parksToo := predicted.Messages.Parked > 0 && !check.Request.LimitsParked()
+	misses := len(model.MissedObjectives(objectives, outcomes)) > 0
+	if check.Plan.IsMissed() {
+		return misses || parksToo || !check.Plan.missesFigure()
+	}
+	return !onlyRunParks && !misses
 }
 
 // doubtDisturbedRun makes a plan for the built-in workers undecided if the run that missed it was on a busy machine,

@@ -31,12 +31,7 @@ type Request struct {
 
 // Scenarios returns all that the settings must meet.
 func (r *Request) Scenarios() []model.Scenario {
-	all := []model.Scenario{r.Scenario}
-	for _, s := range r.Further {
-		s.Setup = r.Setup
-		all = append(all, s)
-	}
-	return all
+	return append([]model.Scenario{r.Scenario}, r.Further...)
 }
 
 // ReportStep passes what is simulated next to OnStep, if that is set.

@@ -57,7 +57,8 @@ func (c Comparison) valueText(x *float64) string {
 // Verifiable reports whether the plan recommends settings that a run can confirm.
 func (p *Plan) Verifiable() bool {
 	neverDrains := p.Asked.Backlog != 0 && p.Simulated.DrainSeconds == nil
-	return len(p.Misses) == 0 && len(p.Settings) > 0 && !neverDrains
+	recommends := len(p.Misses) == 0 && len(p.Settings) > 0
+	return (recommends || p.IsCheck) && !neverDrains
 }
 
 // IsUntried reports whether the plan recommends settings that no run had under its load.

@@ -48,6 +48,8 @@ func MissText(m *model.Miss) string {
 		return result.Joined(" of ", "every message", m.Class) + " is parked, with any number of attempts: " + parkingText(m)
 	case model.LeavesQueued:
 		return "messages are still queued " + result.DurationText(m.Limit) + " after the load has ended"
+	case model.NoWorkerLeft:
+		return "nothing is handled once " + format.Count(m.Figure) + " of " + format.Count(m.Limit) + " are lost"
 	case model.NeverRecovers:
 		return "throughput does not recover after the outage while the load lasts"
 	default:

@@ -1,17 +1,22 @@
 package gaterun
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"spillway/internal/analysis/gate"
+	"spillway/internal/input/recording"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/owned"
+	"spillway/internal/sys/wholefile"
 	"spillway/internal/traffic"
 	"spillway/internal/upgrade"
 )
@@ -56,8 +61,31 @@ func save(dir owned.Dir, b NewBaseline, unlisted []string) error {
 		return err
 	}
 
-	used := traffic.FileNames(kept)
+	kept, ofScenarios, err := keepTraffic(dir.Path, kept)
+	if err != nil {
+		return err
+	}
+
+	used := append(traffic.FileNames(kept), ofScenarios...)
 	copied := slices.DeleteFunc(slices.Clone(used), func(name string) bool { return slices.Contains(existing, name) })
 	content := gate.Content{Profile: profile.Marshal(kept), Runs: b.Runs, Used: used, Copied: copied, Unlisted: unlisted}
 	return gate.Accept(dir, content, b.Acceptance)
+}
+
+// keepTraffic copies the traffic files of a profile's scenarios into dir, under names that follow from their content.
+func keepTraffic(dir string, p *profile.Profile) (kept *profile.Profile, names []string, err error) {
+	kept = p.WithTrafficAt(func(name string) string {
+		path, _ := recording.SplitName(name)
+		data, readErr := os.ReadFile(path)
+		if readErr != nil {
+			err = errors.Join(err, readErr)
+			return name
+		}
+
+		copied := fmt.Sprintf("traffic-%.8x%s", sha256.Sum256(data), filepath.Ext(path))
+		names = append(names, copied)
+		err = errors.Join(err, os.MkdirAll(dir, 0o755), wholefile.Replace(filepath.Join(dir, copied), wholefile.Public, wholefile.Bytes(data)))
+		return copied + strings.TrimPrefix(name, path)
+	})
+	return kept, names, err
 }

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sut/process"
+	"spillway/internal/traffic"
 	"spillway/internal/upgrade"
 )
 
@@ -94,7 +95,8 @@ func (g *BaselineGate) ReadProfiles() error {
 	if d := g.loadDifference(baseline, candidate); d != nil {
 		return exit.Invalid(fmt.Errorf("%w, %s; accept a new one with --accept REASON", ErrOtherSettings, d))
 	}
-	g.Sides = Sides{Profiles: map[string]*profile.Profile{compare.A: baseline, compare.B: candidate}, setsDrain: setsDrain}
+	profiles := map[string]*profile.Profile{compare.A: baseline, compare.B: candidate}
+	g.Sides = Sides{Profiles: profiles, written: profiles, setsDrain: setsDrain}
 	return nil
 }
 
@@ -122,13 +124,18 @@ var ErrOtherSettings = errors.New("the baseline has different load settings")
 
 // loadDifference returns a difference in load that would make the profiles incomparable, or nil.
 func (g *BaselineGate) loadDifference(baseline, candidate *profile.Profile) *compare.Difference {
+	return gate.WorkloadDifference(settingDifferences(baseline, candidate, g.Loader.Files))
+}
+
+// settingDifferences compares two profiles as their results would be. files has the replays that they use, or is nil.
+func settingDifferences(baseline, candidate *profile.Profile, files traffic.Files) []compare.Difference {
 	sides := make([][]*result.Result, 2)
 	for i, p := range []*profile.Profile{baseline, candidate} {
 		text, err := json.Marshal(p)
 		if err != nil {
 			return nil // the comparison of the results reports any difference
 		}
-		sides[i] = []*result.Result{{Profile: text, Run: result.Run{Replays: g.Loader.Files.UsedBy(p)}}}
+		sides[i] = []*result.Result{{Profile: text, Run: result.Run{Replays: files.UsedBy(p)}}}
 	}
-	return gate.WorkloadDifference(compare.SettingDifferences(sides[0], sides[1]))
+	return compare.SettingDifferences(sides[0], sides[1])
 }

@@ -49,10 +49,11 @@ func (c *Change) readProfiles() error {
 	}
 	base.Expect.BusyMachine = base.Expect.BusyMachine || candidate.Expect.BusyMachine // it describes the machine
 	c.rerouted = base.Message.Exchange != candidate.Message.Exchange || !slices.Equal(base.Message.RoutingKeys(), candidate.Message.RoutingKeys())
+	written := map[string]*profile.Profile{compare.A: base.WithTrafficAt(c.base.checkout.Path), compare.B: candidate}
 	if candidate, err = c.withWorkloadOf(base, candidate); err != nil {
 		return err
 	}
-	c.Sides = Sides{Profiles: map[string]*profile.Profile{compare.A: base, compare.B: candidate}, setsDrain: setsDrain}
+	c.Sides = Sides{Profiles: map[string]*profile.Profile{compare.A: base, compare.B: candidate}, written: written, setsDrain: setsDrain}
 	return nil
 }
 

@@ -32,6 +32,7 @@ type DrillOptions struct {
 	Dir      string // the gate's output directory
 	MaxLanes int    // the value of --parallel
 	Servers  drillrun.ServerAccess
+	Ask      Ask
 	Warnf    func(format string, args ...any)
 }
 
@@ -43,6 +44,7 @@ func RunSeries(ctx context.Context, g gate.Gate, rn *experiment.Runner, s *compa
 	g.Drills.OnFailedPairs = func(r *gate.Report) {
 		rn.Panel.Logf("the pairs have failed the gate: %s; the drills can only add to that, and --drills none skips them", result.Plain(gatedoc.Reason(r)))
 	}
+	g.Model = modelOf(rn, o, len(g.Metrics) > 0)
 	rn.AwaitsProgress = o.hasDefaultDrain
 	if rn.Base != nil {
 		blameFailedStarts(s)

@@ -25,6 +25,9 @@ func (in Input) loadCandidate(isStored bool) (p *profile.Profile, setsDrain bool
 	if p, err = in.Loader.ToRun(source, in.Overrides); err != nil {
 		return nil, false, err
 	}
+	if _, err := loader.Question(source, nil); err != nil {
+		return nil, false, err
+	}
 	if isStored {
 		source = profile.Source{}
 	}
@@ -35,6 +38,7 @@ func (in Input) loadCandidate(isStored bool) (p *profile.Profile, setsDrain bool
 // Sides are what a gate runs.
 type Sides struct {
 	Profiles  map[string]*profile.Profile // by side: compare.A is the baseline
+	written   map[string]*profile.Profile // the same with each side's own load and section plan
 	setsDrain bool                        // see Input.loadCandidate
 }
 

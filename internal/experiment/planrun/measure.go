@@ -27,94 +27,141 @@ import (
 	"spillway/internal/sys/interrupt"
 )
 
+// subject is a Planner or a List.
+type subject interface {
+	// nextProbe returns the next run that it lacks and that mayRun allows, or nil.
+	nextProbe(p *profile.Profile, runs []model.Run, ceiling experiment.Ceiling, mayRun func(*plan.Probe) bool) *plan.Probe
+	computePlan(runs []model.Run, sets []string) error
+}
+
 // prober makes the runs that a plan lacks.
 type prober struct {
-	options RunOptions
-	planner *Planner
-	runner  *experiment.Runner
-	runs    []model.Run
-	made    []string // the key of each probe so far
+	options  RunOptions
+	planners []*Planner
+	planner  *Planner // the first, for what all share
+	runner   *experiment.Runner
+	runs     []model.Run
+	made     []string // the key of each probe so far
 
-	mixingSets []string // for the classes of a user's service
+	sets []string // for every run: the defaults of the section plan, and the mix of a service's classes
 }
 
 // Measure runs a profile, with --set arguments, until its runs give a plan.
-func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []string, o RunOptions) (err error) {
-	pl.source = &source
-	pl.uri = o.URI
-	pr := &prober{options: o, planner: pl}
+func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []string, o RunOptions) error {
+	return measure(ctx, pl, []*Planner{pl}, source, sets, o)
+}
+
+func measure(ctx context.Context, s subject, planners []*Planner, source profile.Source, sets []string, o RunOptions) (err error) {
+	for _, pl := range planners {
+		pl.UseProfile(source, o.URI)
+		pl.hasOwnRuns = true
+	}
+	pr := &prober{options: o, planners: planners, planner: planners[0]}
 	p, err := pr.readProfile(ctx, sets)
 	if err != nil {
 		return err
 	}
+
 	if pr.runner, err = o.StartRunner(ctx, p); err != nil {
 		return err
 	}
 	pr.runner.Panel.ExpectBacklog()
-	pr.runner.AwaitsProgress = pl.choosesDrain
+	pr.runner.AwaitsProgress = pr.planner.choosesDrain
 	pr.runner.AwaitInstances = true
 	defer func() { err = exit.WithWriteError(err, pr.runner.Close()) }()
-	for probe := pr.nextProbe(p); probe != nil; probe = pr.nextProbe(p) {
-		next, err := pr.profileOf(probe.Sets) // runProbe reports an error
-		exceedsCeiling := err == nil && pr.runner.Ceiling.Check(next) != nil
-		if len(pr.made) >= userservice.MaxProbes || slices.Contains(pr.made, probe.Key()) || exceedsCeiling {
-			if pl.service != nil {
-				pl.service.MarkUnfinished(probe)
-			}
-			break
+
+	for {
+		probe := s.nextProbe(p, pr.runs, pr.runner.Ceiling, pr.mayRun)
+		if probe == nil {
+			return nil
 		}
 		if err := pr.runProbe(ctx, probe); err != nil {
 			return err
 		}
-		if err := interrupt.Do(ctx.Done(), func() error { return pl.computePlan(pr.runs, pr.planSets()) }); err != nil {
+		if err := interrupt.Do(ctx.Done(), func() error { return s.computePlan(pr.runs, pr.planSets()) }); err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
-func (pr *prober) nextProbe(p *profile.Profile) *plan.Probe {
-	if p.Service.Configured() {
-		return userservice.NextProbe(p, pr.runs, pr.planner.service)
+// mayRun reports whether a probe is new, and within the limits. The first is always made.
+func (pr *prober) mayRun(probe *plan.Probe) bool {
+	const probesOfScenario = 4
+	next, err := pr.profileOf(probe.Sets) // runProbe reports an error
+	exceedsCeiling := err == nil && pr.runner.Ceiling.Check(next) != nil
+	most := userservice.MaxProbes + probesOfScenario*(len(pr.planners)-1)
+	return len(pr.made) == 0 || (len(pr.made) < most && !slices.Contains(pr.made, probe.Key()) && !exceedsCeiling)
+}
+
+func (pl *Planner) nextProbe(p *profile.Profile, runs []model.Run, ceiling experiment.Ceiling, mayRun func(*plan.Probe) bool) *plan.Probe {
+	if !p.Service.Configured() {
+		return probeOfWorkers(pl, pl.Plan, p, runs, ceiling, mayRun)
 	}
-	if len(pr.runs) == 0 {
-		return builtin.FirstProbe(&pr.planner.Request, p)
+
+	probe := userservice.NextProbe(p, runs, pl.service)
+	if probe != nil && !mayRun(probe) {
+		pl.service.MarkUnfinished(probe)
+		return nil
 	}
-	if ceiling := pr.runner.Ceiling; len(pr.runs) == 1 && !ceiling.NeedsMaxRate() {
-		return builtin.ServerProbe(pr.planner.Plan, pr.planner.Base.Profile, cmp.Or(ceiling.MaxRate, math.Inf(1)))
+	return probe
+}
+
+// probeOfWorkers returns the run that calibrates the built-in workers, and then one at the rate that their plan needs.
+func probeOfWorkers(pl *Planner, answer *plan.Plan, p *profile.Profile, runs []model.Run, ceiling experiment.Ceiling, mayRun func(*plan.Probe) bool) *plan.Probe {
+	if len(runs) == 0 {
+		return builtin.FirstProbe(&pl.Request, p)
+	}
+	if len(runs) > 1 || ceiling.NeedsMaxRate() {
+		return nil
+	}
+
+	if probe := builtin.ServerProbe(answer, pl.Base.Profile, cmp.Or(ceiling.MaxRate, math.Inf(1))); probe != nil && mayRun(probe) {
+		return probe
 	}
 	return nil
 }
 
 // readProfile reads the profile, and refuses a question that no run could answer.
 func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Profile, error) {
-	pl := pr.planner
 	p, err := interrupt.Call(ctx.Done(), func() (*profile.Profile, error) {
-		return loader.Parse(*pl.source, loader.Overrides{URI: pr.options.URI})
+		return loader.Parse(*pr.planner.source, loader.Overrides{URI: pr.options.URI})
 	})
 	if err != nil {
 		p = &profile.Profile{} // it may be complete only with --set
 	}
-	pl.userSets = pl.moveSetsToRequest(p, sets)
+	takeSets(pr.planners, p, sets)
 	if p, err = pr.profileOf(nil); err != nil {
 		return nil, err
 	}
-	pr.mixingSets = plan.MixingSets(p)
+
+	for _, pl := range pr.planners {
+		if err := pl.checkQuestion(p, pr.options.WillVerify); err != nil {
+			return nil, pl.inScenario(err)
+		}
+		pr.sets = append(pr.sets, pl.sectionSets...)
+	}
+	pr.sets = append(pr.sets, plan.MixingSets(p)...)
+	return p, nil
+}
+
+// checkQuestion takes the question from a profile that is to be measured.
+func (pl *Planner) checkQuestion(p *profile.Profile, willVerify bool) error {
 	for _, set := range pl.userSets {
 		key, _, _ := strings.Cut(set, "=")
 		pl.Request.KeysSetByUser = append(pl.Request.KeysSetByUser, p.IndexedPath(key))
 	}
 	if err := pl.takeQuestion(p); err != nil {
-		return nil, err
+		return err
 	}
 	if err := checkRequest(&pl.Request, p); err != nil {
-		return nil, planError(err)
+		return planError(err)
 	}
+
 	if p.SendsRequests() {
-		return nil, exit.Usage(fmt.Errorf("%w: a plan sizes consumers, and this profile sends requests; `spillway search` finds the rate that it sustains",
+		return exit.Usage(fmt.Errorf("%w: a plan sizes consumers, and this profile sends requests; `spillway search` finds the rate that it sustains",
 			model.ErrRequest))
 	}
-	return p, pl.checkCeiling(p, pr.options.WillVerify)
+	return pl.checkCeiling(p, willVerify)
 }
 
 // checkCeiling refuses a plan that cannot do without a run above the ceiling. The runs of a service do not have its profile's load.
@@ -134,7 +181,7 @@ func (pl *Planner) checkCeiling(p *profile.Profile, willVerify bool) error {
 
 // profileOf returns the user's profile with the settings of a probe.
 func (pr *prober) profileOf(sets []string) (*profile.Profile, error) {
-	return pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, pr.planner.sectionSets, pr.mixingSets, sets)
+	return pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, pr.sets, sets)
 }
 
 // planSets returns the user's settings that the plan must apply again, because a probe has replaced

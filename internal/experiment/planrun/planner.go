@@ -35,7 +35,9 @@ type Planner struct {
 	VerificationRun *result.Result // set by Verify, if its run has finished
 	HasOutageFault  bool           // a fault of a profile describes the outage of the dependency
 
-	source      *profile.Source          // the profile that Measure has run; nil after FromRuns
+	source      *profile.Source          // the profile of Measure or UseProfile; nil for that of the first stored run
+	hasOwnRuns  bool                     // Measure has made them
+	hasQuestion bool                     // takeQuestion has completed the request
 	userSets    []string                 // for source
 	uri         loader.BrokerURI         // for source
 	sectionSets []string                 // give the stored profiles the keys of the section plan that default to what a probe replaces
@@ -111,6 +113,14 @@ func Predict(from []string, name string, sets []string, progress io.Writer) (*pl
 		return nil, planError(err)
 	}
 	return builtin.Prediction(forecast, p), nil
+}
+
+// explainedPlanError is planError, and says if a busy machine has made the runs unusable.
+func explainedPlanError(err error, runs []model.Run) error {
+	if errors.Is(err, model.ErrNoRun) {
+		err = busyOf(runs).Explain(err)
+	}
+	return planError(err)
 }
 
 // planError attaches an exit code to an error. Missing measurements make the plan undecided;

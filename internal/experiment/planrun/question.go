@@ -21,10 +21,14 @@ import (
 
 // Question has the parts of a question that become a request only together with the profile.
 type Question struct {
-	Section     *profile.Plan // nil if the profile has no section plan
+	Section     *profile.Plan // with the keys of the scenario; nil if the profile has no section plan
+	Path        string        // of the scenario in the profile
 	OutageClass string        // "" for that of the profile's fault, or else all
 	OutageCalls string        // profile.CallsFail or CallsHang; "" for what the profile's fault does, or else CallsFail
 }
+
+// IsItem reports whether the question is an item of plan.scenarios.
+func (q *Question) IsItem() bool { return strings.HasPrefix(q.Path, "plan.") }
 
 // FirstProfile returns the stored profile that a plan from some directories starts from, or "". FromRuns reports why there
 // is none.
@@ -47,17 +51,24 @@ func (pl *Planner) takeQuestion(p *profile.Profile, runs ...model.Run) error {
 	}
 
 	req := &pl.Request
+	p, err := req.In(p)
+	if err != nil {
+		return exit.Usage(err)
+	}
+	pl.takeConditions(p)
+
 	hasOtherFault := slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return !f.HitsSomeWorkers() })
 	if (req.OutageOf == model.OfDependency || !hasOtherFault) && !p.Service.Configured() { // so that --set may describe a fault
 		req.KeysSetByUser = slices.DeleteFunc(slices.Clone(req.KeysSetByUser), isAboutFaults)
 	}
-	if pl.source != nil && len(runs) > 0 {
+	if pl.hasQuestion {
 		return nil
 	}
+	pl.hasQuestion = true
 
 	if req.Rate == 0 && req.Backlog == 0 {
 		req.Rate = p.Load.Rate
-		pl.storeInSection("plan.rate=" + format.Exact(req.Rate))
+		pl.storeInSection("rate=" + format.Exact(req.Rate))
 	}
 	if req.Rate == 0 && req.Backlog == 0 {
 		return exit.InvalidUsagef("the profile has no load.rate; give --rate, or the file of a replay as --traffic")
@@ -74,9 +85,23 @@ func (pl *Planner) takeQuestion(p *profile.Profile, runs ...model.Run) error {
 	return nil
 }
 
+// takeConditions makes the plan keep what a scenario sets, as it does for --set. p has those conditions.
+func (pl *Planner) takeConditions(p *profile.Profile) {
+	req := &pl.Request
+	for _, set := range req.Conditions {
+		key, _, _ := strings.Cut(set, "=")
+		if key == "load.arrivals" {
+			req.Arrivals = p.Load.Arrivals
+		}
+		if !isAboutFaults(key) {
+			req.KeysSetByUser = append(slices.Clone(req.KeysSetByUser), p.IndexedPath(key))
+		}
+	}
+}
+
 func (pl *Planner) storeInSection(set string) {
 	if pl.Question.Section != nil {
-		pl.sectionSets = append(pl.sectionSets, set)
+		pl.sectionSets = append(pl.sectionSets, pl.Question.Path+"."+set)
 	}
 }
 
@@ -143,7 +168,7 @@ func (pl *Planner) takeObjectives(p *profile.Profile) {
 		predicted = nil
 		pl.unpredicted = unpredicted
 		for i, t := range objectives {
-			pl.storeInSection(fmt.Sprintf("plan.slo.%d=%s", i, t.Text))
+			pl.storeInSection(fmt.Sprintf("slo.%d=%s", i, t.Text))
 		}
 	}
 

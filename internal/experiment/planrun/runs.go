@@ -25,38 +25,59 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/sut/process"
 	"spillway/internal/upgrade"
+	"spillway/internal/upgrade/retired"
 )
 
 // FromRuns computes the plan from the runs below some directories, with --set arguments.
 func (pl *Planner) FromRuns(from, sets []string) error {
+	notes, err := fromRuns(pl, []*Planner{pl}, from, sets)
+	if err == nil {
+		pl.Plan.Notes = append(pl.Plan.Notes, notes...)
+	}
+	return err
+}
+
+// UseProfile makes FromRuns start from a profile, and take only the calibration from the runs.
+func (pl *Planner) UseProfile(source profile.Source, uri loader.BrokerURI) {
+	pl.source = &source
+	pl.uri = uri
+}
+
+func fromRuns(s subject, planners []*Planner, from, sets []string) (notes []string, err error) {
 	runs, notes, err := readRuns(from)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	for _, r := range runs { // a series that ends early would pass for a shorter run
 		if _, err := result.ReadWholeSeries(r.Result); errors.Is(err, result.ErrDamaged) {
-			return exit.Environment(fmt.Errorf("%s: %w; repeat that run, or leave it out", profile.Printable(r.Result.Dir), err))
+			return nil, exit.Environment(fmt.Errorf("%s: %w; repeat that run, or leave it out", profile.Printable(r.Result.Dir), err))
 		}
 	}
+	return notes, s.computePlan(runs, takeSets(planners, runs[0].Profile, sets))
+}
 
-	if err := pl.computePlan(runs, pl.moveSetsToRequest(runs[0].Profile, sets)); err != nil {
-		return err
+// takeSets gives each planner the arguments of --set, and returns those that are for the profile.
+func takeSets(planners []*Planner, p *profile.Profile, sets []string) (others []string) {
+	ofRetries := slices.ContainsFunc(planners, func(pl *Planner) bool { return pl.Request.Outage > 0 || pl.Request.HasTraffic() })
+	for _, pl := range planners {
+		others = pl.moveSetsToRequest(p, sets, ofRetries)
+		if pl.source != nil {
+			pl.userSets = others
+		}
 	}
-	pl.Plan.Notes = append(pl.Plan.Notes, notes...)
-	return nil
+	return others
 }
 
 // moveSetsToRequest moves some --set arguments from a service's profile into the request: the retry settings,
 // which the profile may reject, and a count of instances that no run can start. It returns the others.
-func (pl *Planner) moveSetsToRequest(p *profile.Profile, sets []string) (others []string) {
+func (pl *Planner) moveSetsToRequest(p *profile.Profile, sets []string, simulatesRetries bool) (others []string) {
 	req := &pl.Request
 	service := p.Service.Configured()
 	for _, set := range sets {
 		key, value, _ := strings.Cut(set, "=")
 		n, _ := profile.Count.Parse(value) // the profile's rules report what is no number
 		isRetrySetting := slices.Contains(userservice.RetryKeys, key)
-		simulatesRetries := req.Outage > 0 || req.HasTraffic()
 		isWhole := n == float64(int32(n))
 		exceedsRun := key == "service.count" && n > float64(userservice.MaxRunInstances())
 
@@ -72,11 +93,17 @@ func (pl *Planner) moveSetsToRequest(p *profile.Profile, sets []string) (others 
 	return others
 }
 
-// computePlan computes the plan from runs, with settings applied to the profile of the first.
-func (pl *Planner) computePlan(runs []model.Run, sets []string) (err error) {
-	if pl.Base, err = newBase(runs[0], sets); err != nil {
+// prepare sets Base, and completes the request. sets apply to the profile of the first run, or to that of UseProfile.
+func (pl *Planner) prepare(runs []model.Run, sets []string) (err error) {
+	if pl.source != nil && !pl.hasOwnRuns {
+		pl.Base, err = baseOfSource(*pl.source, pl.uri, sets)
+	} else {
+		pl.Base, err = baseOfRun(runs[0], sets)
+	}
+	if err != nil {
 		return err
 	}
+
 	if err := pl.Base.completeRequest(&pl.Request); err != nil {
 		return exit.Usage(err)
 	}
@@ -84,6 +111,13 @@ func (pl *Planner) computePlan(runs []model.Run, sets []string) (err error) {
 		return err
 	}
 	pl.takeGivenSettings()
+	return nil
+}
+
+func (pl *Planner) computePlan(runs []model.Run, sets []string) (err error) {
+	if err := pl.prepare(runs, sets); err != nil {
+		return err
+	}
 
 	progress := startProgress(pl.Progress)
 	defer progress.stop()
@@ -97,11 +131,8 @@ func (pl *Planner) computePlan(runs []model.Run, sets []string) (err error) {
 	} else if pl.calibration, err = workermodel.Calibrate(runs); err == nil {
 		pl.Plan, err = builtin.Build(pl.Request, p, pl.calibration)
 	}
-	if errors.Is(err, model.ErrNoRun) {
-		err = busyOf(runs).Explain(err)
-	}
 	if err != nil {
-		return planError(err)
+		return explainedPlanError(err, runs)
 	}
 	pl.Plan.Before = pl.Plan.Baseline() // the JSON states an unknown baseline too
 	pl.noteUnpredicted()
@@ -197,7 +228,7 @@ type Base struct {
 	Profile   *profile.Profile
 }
 
-func newBase(first model.Run, userSets []string) (*Base, error) {
+func baseOfRun(first model.Run, userSets []string) (*Base, error) {
 	sets, err := loader.ParseSets(userSets)
 	if err != nil {
 		return nil, exit.Usage(err)
@@ -210,13 +241,34 @@ func newBase(first model.Run, userSets []string) (*Base, error) {
 	if b.Profile, err = loader.Read(b.File, b.Sets); err != nil {
 		return nil, err
 	}
-	for _, set := range sets {
-		b.fixedKeys = append(b.fixedKeys, b.Profile.IndexedPath(set.Path))
+	b.complete(userSets)
+	return b, nil
+}
+
+// baseOfSource gives a service the load that it has in the runs of a plan.
+func baseOfSource(source profile.Source, uri loader.BrokerURI, userSets []string) (b *Base, err error) {
+	b = &Base{File: source.Name, Sets: userSets}
+	if b.Profile, err = loader.Parse(source, loader.Overrides{URI: uri, Sets: userSets}); err != nil {
+		return nil, err
+	}
+	if b.Profile.Service.Configured() {
+		sets := slices.Concat(userSets, plan.MixingSets(b.Profile), []string{"topology.time_scale=1"})
+		if b.Profile, err = loader.Parse(source, loader.Overrides{URI: uri, Sets: sets}); err != nil {
+			return nil, err
+		}
+	}
+	b.complete(userSets)
+	return b, nil
+}
+
+func (b *Base) complete(userSets []string) {
+	for _, set := range userSets {
+		key, _, _ := strings.Cut(set, "=")
+		b.fixedKeys = append(b.fixedKeys, b.Profile.IndexedPath(retired.Key(key)))
 	}
 	// This reads the templates of service.files, which may pass the retry settings to the service. A plan
 	// works without them, so problems are ignored.
 	process.Check(nil)(b.Profile, func(_, _ string) {})
-	return b, nil
 }
 
 // impliedSets returns the further settings that keep a saved profile valid once the user's setting

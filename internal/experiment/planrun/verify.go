@@ -63,7 +63,7 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 	name := freeRunName(pl.Dir, "verify")
 	dir := filepath.Join(pl.Dir, name)
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
-		runner.Panel.BeginStep("verifying the plan", 0, 1, check.Length()+runOverhead)
+		runner.Panel.BeginStep("verifying "+pl.subjectText(), 0, 1, check.Length()+runOverhead)
 		return runner.Run(ctx, p, strings.Join(pl.Plan.Sets(), " "), dir, experiment.EarlyEnd{})
 	})
 	closeErr := runner.Close()
@@ -85,6 +85,13 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 		pl.Plan.NoteUnusable(res)
 	}
 	return exit.WithWriteError(err, closeErr)
+}
+
+func (pl *Planner) subjectText() string {
+	if pl.Question.IsItem() {
+		return "the scenario " + pl.Request.Name
+	}
+	return "the plan"
 }
 
 // checkVerification refuses a verification run above the ceiling.

@@ -23,6 +23,8 @@ type Model struct {
 	Retries  retryModel
 	Queues   queueModel
 	Outage   outageModel
+
+	HasNewRetries bool // Outage has those of WithRetries, and not the service's own
 }
 
 // OpenOrdersKey is the key for the number of orders whose events are interleaved.

@@ -154,6 +154,7 @@ func (o *outageModel) BacksOff() bool {
 func (m *Model) WithRetries(retries model.Retries) *Model {
 	other := *m
 	other.Outage.Retries = retries
+	other.HasNewRetries = true
 	return &other
 }
 

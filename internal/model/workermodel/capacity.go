@@ -110,6 +110,7 @@ func attemptShareOfQueue(m *Model, i int) float64 {
 // WorkerBound returns the limit that scales with the number of workers. With topology.queues, it is the rate of the whole
 // load at which the workers of one item reach theirs.
 func (m *Model) WorkerBound() Bound {
+	m = m.withoutSpare()
 	if !HasQueues(m.Profile) {
 		return boundOfOneQueue(m, "the handlers", "all handlers", model.PrefetchKey)
 	}

@@ -207,7 +207,7 @@ func (f *Forecast) SharesMomentsWith(other *Forecast) bool {
 
 // RepeatWith simulates the load and the outage of the forecast once more, with the settings of another model.
 func (f *Forecast) RepeatWith(m *Model) (*Forecast, error) {
-	p := *m.Profile
+	p := *m.withoutSpare().Profile
 	p.Load.Warmup = f.profile.Load.Warmup
 	p.Load.Duration = f.profile.Load.Duration
 	p.Faults = f.profile.Faults

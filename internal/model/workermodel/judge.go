@@ -96,7 +96,7 @@ func missesByFormula(m *Model) (misses []model.Miss) {
 		misses = append(misses, miss)
 	}
 
-	misses = append(misses, missedHoldLimit(m)...)
+	misses = slices.Concat(missedSpare(m), misses, missedHoldLimit(m))
 
 	if free, setting := ConnectionLimit(m); m.Profile.NeedsDatabase() && free > 0 && DatabaseConnections(m) > free {
 		miss := model.NewMiss(model.TooManyConnections, float64(DatabaseConnections(m)), float64(free), model.CauseAt(sim.AtPool, 0))
@@ -150,6 +150,15 @@ func Brief(m *Model) (*model.Verdict, error) {
 		return nil, err
 	}
 	return VerdictOf(m, f), nil
+}
+
+// Holds reports whether a model meets its scenario at its own speed, by formula and in a brief simulation.
+func Holds(m *Model) (bool, error) {
+	if len(missesByFormula(m)) > 0 {
+		return false, nil
+	}
+	v, err := Brief(m)
+	return err == nil && !slices.ContainsFunc(v.Misses, func(miss model.Miss) bool { return !miss.IsUncertain }), err
 }
 
 // SimulateIfKeepsUp returns nil if the workers are too slow even for the load after any peak.

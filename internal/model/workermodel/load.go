@@ -12,10 +12,16 @@ import (
 // This file gives a model the load of its scenario.
 
 // New returns a model for each scenario, with the settings of a profile. All have the brokers that the hardest needs.
-func New(scenarios []model.Scenario, p *profile.Profile, c *Calibration) (models []*Model) {
+// It fails if the conditions of a scenario do not suit the profile.
+func New(scenarios []model.Scenario, p *profile.Profile, c *Calibration) (models []*Model, err error) {
 	stacks := 0
 	for _, s := range scenarios {
-		m := newModel(s, p, c, c.SafetyMargin())
+		own, err := s.In(p)
+		if err != nil {
+			return nil, err
+		}
+
+		m := newModel(s, own, c.ForNetwork(own), cmp.Or(s.Margin, c.SafetyMargin()))
 		stacks = max(stacks, neededStacks(m))
 		models = append(models, m)
 	}
@@ -26,13 +32,13 @@ func New(scenarios []model.Scenario, p *profile.Profile, c *Calibration) (models
 		m.slowCalibration = m.slowCalibration.sharedBy(m.Scenario.Queues)
 		planLoad(m)
 	}
-	return models
+	return models, nil
 }
 
 // neededStacks returns how many broker and database pairs the load needs. It adds stacks only if a run
 // saturated a server. A backlog stays on the broker that has it.
 func neededStacks(m *Model) int {
-	if !m.Calibration.HasMeasuredCeiling() || m.Scenario.Backlog > 0 {
+	if !m.Calibration.HasMeasuredCeiling() || m.Scenario.Backlog > 0 || m.Scenario.KeepsSettings {
 		return m.Stacks
 	}
 	rate, _ := neededRate(&m.Scenario, m.Workload)
@@ -72,11 +78,18 @@ func planLoad(m *Model) {
 	m.FitLoad()
 }
 
-// WithSettings returns the model with the settings of another profile, but its own load and faults.
+// WithSettings returns the model with the settings of another profile, but its own load, faults and conditions.
 func (m *Model) WithSettings(p *profile.Profile) *Model {
 	other := m.withProfile(new(*p))
-	other.Profile.Load = m.Profile.Load
-	other.Profile.Faults = m.Profile.Faults
+	own, mixed := m.Profile, other.Profile
+	mixed.Seed = own.Seed
+	mixed.Load = own.Load
+	mixed.Faults = own.Faults
+	mixed.Network = own.Network
+	mixed.Topology.TimeScale = own.Topology.TimeScale
+	mixed.Workers.Service = own.Workers.Service
+	mixed.Workers.Fail = own.Workers.Fail
+	mixed.Workers.Batch.PerMessage = own.Workers.Batch.PerMessage
 	return other
 }
 

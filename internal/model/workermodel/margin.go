@@ -61,7 +61,7 @@ func (c *Calibration) withDrift(p *profile.Profile) *Calibration {
 // findUncertain records which predictions may be off by more than 15 %, and why.
 // It tests their sensitivity by simulating again with servers and handlers slowed by serverDrift and workDrift.
 func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events float64) error {
-	slow, err := simulator{}.repeat(slowerWork(p, workDrift), c.withDrift(p), events, minRuns)
+	slow, err := simulator{}.repeat(p.Slowed(workDrift, ""), c.withDrift(p), events, minRuns)
 	if err != nil {
 		return err
 	}

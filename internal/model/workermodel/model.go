@@ -60,7 +60,7 @@ func (m *Model) copyWith(c *Calibration, p *profile.Profile) *Model {
 
 // PessimisticCase returns the model with handlers and servers slowed by the margin.
 func (m *Model) PessimisticCase() *Model {
-	return m.copyWith(m.slowCalibration, slowerWork(m.Profile, 1+m.Margin))
+	return m.copyWith(m.slowCalibration, m.Profile.Slowed(1+m.Margin, ""))
 }
 
 // TotalQueues returns the number of work queues that share the load.

@@ -9,7 +9,7 @@ import (
 
 // This file calculates how many workers a scenario needs at least, and how many may help.
 
-// WorkersForLoad returns the workers that an item needs for its rate and its backlogs.
+// WorkersForLoad returns the workers that an item needs for its rate and its backlogs, with the spare ones.
 func WorkersForLoad(m *Model, i int) int {
 	item := m.OfQueue(i)
 	rate := item.Profile.Load.Rate
@@ -19,12 +19,12 @@ func WorkersForLoad(m *Model, i int) int {
 		// A drain may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
 		workers = max(workers, WorkersFor(item, model.MaxUtilisation*(rate+draining)))
 	}
-	return workers
+	return workers + m.Scenario.Spare*QueueCount(m.Profile, i)
 }
 
 // WorkersFor returns the number of workers that the rate of an item needs at MaxUtilisation, if any can take any message.
 func WorkersFor(m *Model, rate float64) int {
-	perWorker := m.WorkerBound().Rate / effectiveWorkers(m)
+	perWorker := m.WorkerBound().Rate / effectiveWorkers(m.withoutSpare())
 	sound := m.AttemptRate(rate) / (model.MaxUtilisation * perWorker)
 	lost := float64(m.Scenario.WorkerFault.Workers) * (1 - speedOfHitWorker(m))
 	return max(1, int(math.Ceil(min(sound+lost, math.MaxInt32))))

@@ -233,22 +233,6 @@ func hasPlainCalls(workers *profile.Workers) bool {
 	return workers.Batch.Size == 0 && workers.Service.Quota == 0 && !workers.Service.InTransaction
 }
 
-// slowerWork returns the profile with the handlers' work slowed by a factor.
-func slowerWork(p *profile.Profile, by float64) *profile.Profile {
-	out := *p
-	out.Workers.Service.Scale(by)
-	out.Workers.Batch.PerMessage = scaleDuration(p.Workers.Batch.PerMessage, by)
-
-	out.Load.Classes = slices.Clone(p.Load.Classes)
-	for i := range out.Load.Classes {
-		if c := &out.Load.Classes[i]; c.Service != nil {
-			c.Service = new(*c.Service)
-			c.Service.Scale(by)
-		}
-	}
-	return &out
-}
-
 // timerResolution is the resolution of the Go runtime's timers. An injected network delay ends late
 // by half of it on average.
 const timerResolution = time.Millisecond

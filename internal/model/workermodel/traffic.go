@@ -108,6 +108,7 @@ func (t *PaddedTraffic) PeriodAround(moment, minLength float64) (from, to float6
 // events. In varying traffic, it first compares the hardest moments in small simulations, and then forecasts the worst
 // of them.
 func simulate(m *Model, events, runs float64) (*Forecast, error) {
+	m = m.withoutSpare()
 	if m.Scenario.Outage >= model.LongOutage && events > model.FluidEvents {
 		events /= 4 // its backlog is so large that a coarser simulation is enough
 	}

@@ -12,7 +12,17 @@ import (
 // This file says what the runs and the simulation do not vouch for.
 
 // Untested returns why a model's forecast cannot prove that its settings are enough, the gravest reason first.
-func Untested(m *Model, f *Forecast) (doubts []model.Doubt, err error) {
+func Untested(m *Model, f *Forecast) ([]model.Doubt, error) {
+	doubts := Unmodelled(m, f)
+	rate, err := UntestedRate(m)
+	if rate > 0 {
+		doubts = append(doubts, model.Doubt{Kind: model.UntestedRate, Needed: rate, Seen: m.Calibration.MaxRate})
+	}
+	return doubts, err
+}
+
+// Unmodelled is Untested without the rate of the servers.
+func Unmodelled(m *Model, f *Forecast) (doubts []model.Doubt) {
 	for _, t := range m.Scenario.SLOs {
 		if name, _ := result.SplitClass(t.Path); model.HasTooFewSamples(t, f.Result) {
 			count := result.OrZero(model.NumberAt(f.Result, result.ClassPath(name, "latency_seconds.sojourn.count")))
@@ -22,13 +32,7 @@ func Untested(m *Model, f *Forecast) (doubts []model.Doubt, err error) {
 	if ignored := Ignored(m, f); len(ignored) > 0 {
 		doubts = append(doubts, model.Doubt{Kind: model.IgnoredSettings, Names: ignored})
 	}
-	doubts = append(doubts, untriedDesign(m.Calibration, m.Profile)...)
-
-	rate, err := untestedRate(m)
-	if rate > 0 {
-		doubts = append(doubts, model.Doubt{Kind: model.UntestedRate, Needed: rate, Seen: m.Calibration.MaxRate})
-	}
-	return doubts, err
+	return append(doubts, untriedDesign(m.Calibration, m.Profile)...)
 }
 
 // Ignored returns the settings and the faults that a forecast does not have.
@@ -73,9 +77,9 @@ func (c *Calibration) isSince43() bool {
 	return err != nil || slices.Compare([]int{major, minor}, []int{4, 3}) >= 0
 }
 
-// untestedRate returns the messages per second that one broker and database must carry, if no run has shown that they can.
+// UntestedRate returns the messages per second that one broker and database must carry, if no run has shown that they can.
 // Otherwise it returns 0.
-func untestedRate(m *Model) (float64, error) {
+func UntestedRate(m *Model) (float64, error) {
 	c := m.Calibration
 	queues := float64(m.Scenario.Queues)
 	rate := peakRate(m) * queues

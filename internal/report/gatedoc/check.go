@@ -1,6 +1,7 @@
 package gatedoc
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -50,6 +51,8 @@ func (c *check) title() string {
 		return result.NameOf(c.Name)
 	case gate.KindKey:
 		return "the changed " + c.Name
+	case gate.KindPredicted:
+		return cmp.Or(map[string]string{"outage": "the longest outage without parking"}[c.Name], c.Name)
 	default:
 		return words.Threshold(result.CheckWords(c.Name))
 	}

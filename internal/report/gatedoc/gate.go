@@ -76,7 +76,7 @@ func (b *builder) addOpening(d *document.Document) {
 	d.Headline = result.Joined("; ", slices.Concat([]string{document.Clip(b.Name, maxName) + ": " + b.outcome(), reason}, b.clauses())...)
 
 	b.addCause(opening, others)
-	opening.Add(b.limitsTable())
+	opening.Add(scenariosTable(b.Scenarios), b.limitsTable())
 	b.addFindings(opening)
 	b.addTrailers(opening)
 	b.addLimitations(opening)
@@ -109,6 +109,9 @@ func changeText(d compare.Difference) string {
 
 // addFindings lists what the gate has seen that does not affect its verdict.
 func (b *builder) addFindings(s *document.Section) {
+	s.Note(document.Important, "Also missed", state(b.ofKind(gate.KindPredicted, gate.Known))...)
+	s.Note(document.Important, "Only shown", state(slices.Concat(b.ofKind(gate.KindPredicted, gate.Info), b.ofKind(gate.KindCapacity, gate.Info)))...)
+	s.Note(document.Useful, "Simulated", simulatedTexts(b.Simulated)...)
 	s.Note(document.Important, "Outcomes", state(b.ofKind(gate.KindOutcome, gate.Info))...)
 
 	drills := textsOf(b.ofKind(gate.KindDrill, gate.Known), func(c *check) string { return c.DrillName() + ": " + c.stateReason() })

@@ -116,9 +116,12 @@ func (b *builder) clauses() []string {
 	var known []string
 	if b.mayBeMerged() {
 		known = textsOf(b.ofKind(gate.KindDrill, gate.Known), (*check).DrillName)
+		known = append(known, textsOf(b.ofKind(gate.KindPredicted, gate.Known), (*check).title)...)
 	}
 
 	return []string{
+		editClause(b.Scenarios, gate.Weakened, "the change weakens "),
+		editClause(b.Scenarios, gate.Removed, "the change removes "),
 		listAfter("new: ", b.newFindings()),
 		listAfter("no longer written: ", list(b.Scope.DroppedTables)),
 		listAfter("known: like the baseline, it fails ", list(known)),
@@ -169,6 +172,8 @@ func (b *builder) certainty() string {
 	}
 
 	switch c := b.Confidence; {
+	case len(b.ofKind(gate.KindPredicted, gate.Fail)) > 0 && pairs == 0:
+		return "simulated for both sides from one run of the baseline, with the same seeds"
 	case c.Basis == gate.ByCounts:
 		return "based on " + sample + "; the limits are those that their noise allows"
 	case c.Basis == gate.BySequentialTest:

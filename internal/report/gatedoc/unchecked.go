@@ -21,7 +21,7 @@ func (b *builder) notChecked() []string {
 
 	var names []string
 	var explained []*check
-	needsReason := []gate.Kind{gate.KindKey, gate.KindDrill, gate.KindValue, gate.KindCapacity}
+	needsReason := []gate.Kind{gate.KindKey, gate.KindDrill, gate.KindValue, gate.KindCapacity, gate.KindPredicted}
 	for _, c := range b.where(func(c *check) bool { return c.isUnmade() && !c.IsOutOfScope }) {
 		if slices.Contains(needsReason, c.Kind) || c.Name == result.CheckOtherPaths {
 			explained = append(explained, c)

@@ -26,11 +26,7 @@ func addConfidence(s *document.Section, p *plan.Plan) {
 
 // basisText says whether a run has had the planned settings.
 func basisText(p *plan.Plan) string {
-	runs := result.RunsText(len(p.Certainty.Calibration))
-	if noisy := p.Certainty.NoisyRuns; noisy > 0 {
-		runs += " (" + format.Count(noisy) + " with noisy timings)"
-	}
-
+	runs := runsText(&p.Certainty)
 	switch v := p.Verification; {
 	case v != nil && v.Met:
 		return "verified by a run of " + v.Run
@@ -45,13 +41,21 @@ func basisText(p *plan.Plan) string {
 	}
 }
 
-func addVerification(s *document.Section, v *plan.Verification, folder document.Folder) {
+func runsText(c *plan.Certainty) string {
+	runs := result.RunsText(len(c.Calibration))
+	if c.NoisyRuns > 0 {
+		runs += " (" + format.Count(c.NoisyRuns) + " with noisy timings)"
+	}
+	return runs
+}
+
+func addVerification(s *document.Section, v *plan.Verification, importance document.Importance, folder document.Folder) {
 	if v == nil {
 		return
 	}
 
 	table := document.Table{
-		Importance: document.Important, Head: []string{"in the run", "predicted", "measured", "error"}, KeptRows: len(v.Rows),
+		Importance: importance, Head: []string{"in the run", "predicted", "measured", "error"}, KeptRows: len(v.Rows),
 		Hint: "These predictions are for that run, which may be shorter or smaller than the planned scenario.",
 	}
 	var uncertain []string

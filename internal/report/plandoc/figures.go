@@ -65,7 +65,7 @@ func figureOf(p *plan.Plan, o *plan.Outcome) document.Figure {
 		Current: valueText(o.Path, o.Before),
 		Limit:   words.Limit(o.Threshold),
 	}
-	if isMissed(p) && o.Measured != nil && !o.IsMet && o.IsWithinLimit(o.After) { // only the run explains the miss
+	if p.IsMissed() && o.Measured != nil && !o.IsMet && o.IsWithinLimit(o.After) { // only the run explains the miss
 		f.Value = result.ValueText(o.Path, *o.Measured) + " in the run"
 	}
 	if o.HasLimit() {

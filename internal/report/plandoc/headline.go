@@ -16,9 +16,11 @@ const maxChanges = 2
 // Headline says what to change and what that brings, or else what is missed.
 func Headline(p *plan.Plan) string {
 	switch {
+	case len(p.Scenarios) > 0:
+		return scenariosHeadline(p) + reservations(p)
 	case len(p.MissingRunSets) > 0:
 		return "Another run is needed" + reservations(p)
-	case isMissed(p):
+	case p.IsMissed():
 		return result.Capitalised(missedHeadline(p)) + reservations(p)
 	case len(p.Settings) == 0:
 		return "The runs do not show which settings are enough" + reservations(p)
@@ -40,7 +42,7 @@ func Headline(p *plan.Plan) string {
 
 // reservations returns the clauses that a reader of only the first line must know of, each after a semicolon.
 func reservations(p *plan.Plan) (text string) {
-	if n := len(p.MissedThresholds); n > 0 && !isMissed(p) {
+	if n := len(p.MissedThresholds); n > 0 && !p.IsMissed() {
 		text += "; " + result.Plural(n, "threshold") + " of the profile would be missed"
 	}
 

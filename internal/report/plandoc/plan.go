@@ -14,6 +14,10 @@ import (
 // Plan returns the document of a plan. Its opening has what a decision needs: the outcome with the current and the new
 // settings, what to change, and how sure that is.
 func Plan(p *plan.Plan, folder document.Folder) *document.Document {
+	if len(p.Scenarios) > 0 {
+		return scenariosDocument(p, folder)
+	}
+
 	d := &document.Document{Verdict: p.Verdict(), Tone: toneOf(p), Headline: Headline(p), Question: Question(p), Subject: profileName(p), Next: p.Next}
 
 	opening := d.Section("")
@@ -24,7 +28,7 @@ func Plan(p *plan.Plan, folder document.Folder) *document.Document {
 	opening.Add(timeline(p))
 
 	addSettingsTable(d, p)
-	addVerification(d.Section("Predicted and measured"), p.Verification, folder)
+	addVerification(d.Section("Predicted and measured"), p.Verification, document.Important, folder)
 	addDrain(d.Section("Draining "+format.Count(p.Asked.Backlog)+" messages"), p)
 	addFleet(d.Section("The fleet"), p)
 	addExpected(d.Section("What to expect"), p)
@@ -64,7 +68,7 @@ func addReasons(s *document.Section, p *plan.Plan) {
 	}
 	s.Note(document.Essential, "Missed", implied...)
 
-	isHeadline := func(reason string) bool { return isMissed(p) && reason == leadingMiss(p) }
+	isHeadline := func(reason string) bool { return p.IsMissed() && reason == leadingMiss(p) }
 	reasons := append(slices.DeleteFunc(p.OtherMisses(), isHeadline), p.Undecided)
 	kept := min(len(reasons), maxReasons)
 	s.Add(document.Note{Importance: document.Essential, Label: "Why", Texts: reasons[:kept], Tone: toneOf(p)})
@@ -111,7 +115,7 @@ func addSettings(s *document.Section, p *plan.Plan) {
 		}
 	}
 	switch {
-	case isMissed(p):
+	case p.IsMissed():
 		line.Label = "Closest"
 		line.Importance = document.Detail
 	case len(line.Code[0]) > maxEssential:
@@ -126,8 +130,6 @@ func addSettings(s *document.Section, p *plan.Plan) {
 	}
 }
 
-func isMissed(p *plan.Plan) bool { return !p.Met && p.Undecided == "" }
-
 // addSettingsTable lists the settings with their reasons, the changed ones first.
 func addSettingsTable(d *document.Document, p *plan.Plan) {
 	unchanged := slices.DeleteFunc(p.AllSettings(), p.Changes)
@@ -141,7 +143,7 @@ func addSettingsTable(d *document.Document, p *plan.Plan) {
 	}
 
 	title := "What to change"
-	if isMissed(p) {
+	if p.IsMissed() {
 		title = "The closest settings, which still miss"
 		table.Hint = "They come closest to all objectives together, so a single figure may be worse than now."
 	}

@@ -31,6 +31,16 @@ func Question(p *plan.Plan) string {
 		question += ", with a " + cmp.Or(asked.OutageOf, model.OfDatabase) + " outage of " + format.RoundDuration(asked.OutageSeconds)
 	}
 	question = result.Joined(", with ", question, asked.WorkerFault)
+	if asked.Spare > 0 {
+		_, noun := p.TotalWorkers()
+		question += ", with " + result.Plural(asked.Spare, noun) + " lost"
+	}
+	if asked.Slower != 0 {
+		question += ", with " + result.Joined(" of ", "the handler times", asked.SlowerClass) + " multiplied by " + format.Exact(asked.Slower)
+	}
+	for _, set := range asked.Conditions {
+		question += ", with " + set
+	}
 	if queues := len(p.QueueNames()); queues > format.MaxQueuesNamed {
 		question += ", in " + result.Plural(queues, "queue")
 	}

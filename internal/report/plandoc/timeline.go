@@ -22,12 +22,23 @@ type course struct {
 
 // timeline charts the scenario of a plan. The ages come first, since the objectives are about them.
 func timeline(p *plan.Plan) document.Timeline {
+	switch {
+	case p.IsMissed():
+		return timelineNamed(p, "closest settings")
+	case p.Fleet != nil:
+		return timelineNamed(p, "fixed fleet")
+	default:
+		return timelineNamed(p, "planned settings")
+	}
+}
+
+func timelineNamed(p *plan.Plan, name string) document.Timeline {
 	moments := p.Moments()
 	if len(moments) < 2 {
 		return document.Timeline{}
 	}
 
-	courses := coursesOf(p)
+	courses := coursesOf(p, name)
 	panels := append(agePanels(p, courses), backlogPanel(courses))
 	if p.Fleet != nil {
 		panels = append(panels, panel("Instances", courses, func(s *plan.State) float64 { return float64(s.Instances) }))
@@ -82,15 +93,7 @@ func plannedCourse(name string, moments []plan.Moment) course {
 	return c
 }
 
-func coursesOf(p *plan.Plan) []course {
-	name := "planned settings"
-	switch {
-	case isMissed(p):
-		name = "closest settings"
-	case p.Fleet != nil:
-		name = "fixed fleet"
-	}
-
+func coursesOf(p *plan.Plan, name string) []course {
 	moments := p.Moments()
 	courses := []course{plannedCourse(name, moments)}
 	if moments[0].Scaled != nil {

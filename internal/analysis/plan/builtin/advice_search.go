@@ -26,7 +26,7 @@ func newRunQuestion(m *workermodel.Model, p *profile.Profile) *question {
 		isOfRun:     true,
 		itemsOfRun:  max(1, len(m.Profile.Topology.Queues)),
 		forecasts:   &model.Memo[string, *workermodel.Forecast]{},
-		withProfile: func(other *profile.Profile) *question { return newRunQuestion(m, other) },
+		withProfile: func(other *profile.Profile) (*question, error) { return newRunQuestion(m, other), nil },
 	}
 }
 

@@ -34,7 +34,11 @@ func (pl *planner) addBaseline() (_ *simulated, err error) {
 	s := &simulated{Model: pl.current}
 	switch {
 	case slices.ContainsFunc(pl.plan.Given, pl.plan.Changes):
-		s.Model = pl.withProfile(before).current
+		var q *question
+		if q, err = pl.withProfile(before); err != nil {
+			return nil, err
+		}
+		s.Model = q.current
 		s.forecast, err = workermodel.SimulateIfKeepsUp(s.Model)
 	case pl.changesCurrent():
 		s.forecast, err = pl.forecastOfCurrent()

@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"cmp"
 	"slices"
 
 	"spillway/internal/analysis/plan"
@@ -13,7 +14,7 @@ import (
 // firstDesign returns the profile's settings, with what every plan needs: attempts that outlast the outage, a rate
 // limit under a quota, and a prefetch that keeps the handlers busy.
 func (q *question) firstDesign() solve.Design {
-	if q.isOfRun {
+	if q.changesLittle() {
 		return solve.Design{KeepsPrefetch: true}
 	}
 
@@ -122,13 +123,13 @@ func (c *candidate) changes(isWanted func(*setting) bool) (sets []string) {
 	return sets
 }
 
-// rivalsOf returns the designs that are compared with the first, whatever that misses. For a run, those have more handlers in
+// rivalsOf returns the designs that are compared with the first, whatever that misses. For the smallest change, those have more handlers in
 // each worker, or another prefetch. For an outage, one has the breaker in place of attempts.
 func rivalsOf(q *question, first solve.Design) []solve.Design {
 	switch {
-	case q.isOfRun:
+	case q.changesLittle():
 		concurrent := first
-		concurrent.SizedByConcurrency = model.Indexes(q.itemsOfRun)
+		concurrent.SizedByConcurrency = model.Indexes(cmp.Or(q.itemsOfRun, q.items()))
 		return []solve.Design{concurrent, q.withFittedPrefetch(first)}
 	case first.OutlastsOutage && !q.IsFixed(anyItem, model.BreakerKey):
 		d := withBreaker(first)

@@ -105,7 +105,10 @@ func searchOffers(asked *question, first *solve.Search, visit func(offer, *quest
 		if invalid != nil { // the profile's other keys do not allow it
 			continue
 		}
-		q := asked.withProfile(p)
+		q, invalid := asked.withProfile(p)
+		if invalid != nil { // nor do the conditions of a scenario
+			continue
+		}
 		q.freed = o.freed
 		d := q.firstDesign()
 		d.SizedByConcurrency = o.sizedByConcurrency

@@ -42,26 +42,41 @@ func Build(req plan.Request, p *profile.Profile, c *workermodel.Calibration) (*p
 }
 
 func build(req plan.Request, p *profile.Profile, c *workermodel.Calibration, bisections int) (*plan.Plan, error) {
-	if err := cmp.Or(CheckRequest(&req, p), c.CheckBroker(p)); err != nil {
+	if err := checkInputs(&req, p, c); err != nil {
 		return nil, err
 	}
-	if c.MaxRate == 0 {
-		return nil, fmt.Errorf("every result %w: rates.applied_per_second", model.ErrNoMetric)
+	pl, err := chooseBestReading(req, p, c)
+	if err != nil {
+		return nil, err
 	}
 
+	if err := pl.fillPlan(bisections); err != nil {
+		return nil, err
+	}
+	return pl.plan, nil
+}
+
+func checkInputs(req *plan.Request, p *profile.Profile, c *workermodel.Calibration) error {
+	if err := cmp.Or(CheckRequest(req, p), c.CheckBroker(p)); err != nil {
+		return err
+	}
+	if c.MaxRate == 0 {
+		return fmt.Errorf("every result %w: rates.applied_per_second", model.ErrNoMetric)
+	}
+	return nil
+}
+
+// chooseBestReading searches for the settings of each reading of a request, and returns the cheapest that is met.
+func chooseBestReading(req plan.Request, p *profile.Profile, c *workermodel.Calibration) (*planner, error) {
 	planners, err := model.Map(readingsOf(req), func(reading plan.Request) (*planner, error) { return chooseSettings(reading, p, c.ForNetwork(p)) })
 	if err != nil {
 		return nil, err
 	}
 
-	pl := planners[0]
-	if last := planners[len(planners)-1]; last.isBetterThan(pl) {
-		pl = last
+	if last := planners[len(planners)-1]; last.isBetterThan(planners[0]) {
+		return last, nil
 	}
-	if err := pl.fillPlan(bisections); err != nil {
-		return nil, err
-	}
-	return pl.plan, nil
+	return planners[0], nil
 }
 
 func (pl *planner) isMet() bool { return len(pl.misses) == 0 }
@@ -76,7 +91,11 @@ func chooseSettings(req plan.Request, p *profile.Profile, c *workermodel.Calibra
 	// that they are no faster than in the fastest run.
 	isDatabaseOutage := req.Outage > 0 && req.OutageOf != model.OfDependency && !workermodel.TrafficVaries(&req.Scenario)
 	capped := c.CappedAtMaxRate()
-	if q := newQuestion(req, p, capped); isDatabaseOutage && !c.HasMeasuredCeiling() && serversMaySuffice(q) {
+	q, err := newQuestion(req, p, capped)
+	if err != nil {
+		return nil, err
+	}
+	if isDatabaseOutage && !c.HasMeasuredCeiling() && serversMaySuffice(q) {
 		s, err := search(q, q.firstDesign())
 		if err != nil {
 			return nil, err
@@ -86,7 +105,9 @@ func chooseSettings(req plan.Request, p *profile.Profile, c *workermodel.Calibra
 		}
 	}
 
-	q := newQuestion(req, p, c)
+	if q, err = newQuestion(req, p, c); err != nil {
+		return nil, err
+	}
 	s, err := search(q, q.firstDesign())
 	if err != nil {
 		return nil, err
@@ -106,12 +127,18 @@ func newPlanner(q *question, s *solve.Search, c *workermodel.Calibration) (pl *p
 	pl.settings = q.configure(pl.chosen.Design, pl.chosen.Sizes)
 	pl.planned = pl.settings.Model
 
-	if pl.verdict, err = s.Verdict(pl.chosen.Settings, model.Final); err != nil {
+	verdict, err := s.Verdict(pl.chosen.Settings, model.Final)
+	if err != nil {
 		return nil, err
 	}
-	pl.misses = slices.DeleteFunc(slices.Clone(pl.verdict.Misses), func(m model.Miss) bool { return m.IsUncertain }) // these are doubts
+	pl.takeVerdict(verdict)
 	pl.forecast, err = q.forecastFor(pl.settings)
 	return pl, err
+}
+
+func (pl *planner) takeVerdict(v *model.Verdict) {
+	pl.verdict = v
+	pl.misses = slices.DeleteFunc(slices.Clone(v.Misses), func(m model.Miss) bool { return m.IsUncertain }) // these are doubts
 }
 
 // fillPlan writes the chosen settings with their verdict, and then what other settings or loads would do.

@@ -39,6 +39,18 @@ func FirstProbe(req *plan.Request, p *profile.Profile) *plan.Probe {
 	return &plan.Probe{Purpose: "the built-in workers", Sets: sets}
 }
 
+// ShortProbe returns the shortest run that calibrates the model for a check or a gate. It does not wait for its last messages.
+func ShortProbe(p *profile.Profile) *plan.Probe {
+	const mostBacklog = 2000
+	probe := FirstProbe(&plan.Request{}, p)
+	probe.Sets = append(probe.Sets, "drain.timeout=1s", "expect.queued=any", "expect.parked=any", "expect.shed=any", fmt.Sprint("load.backlog=", min(p.Load.Backlog, mostBacklog)))
+	if rate := p.Load.Rate; rate > 0 && len(p.Load.Shape) == 0 && p.Load.TotalBacklog() == 0 {
+		enough := model.Seconds(math.Ceil(max(plan.MinCheckMessages/rate, checkHandlerTimes*workermodel.MeanWorkTime(p))))
+		probe.Sets = append(probe.Sets, "load.duration="+min(p.Load.Duration, max(serverProbeLength, enough)).String(), "load.warmup="+min(p.Load.Warmup, time.Second).String())
+	}
+	return probe
+}
+
 // A run that measures the servers lasts serverProbeLength, or up to plan.CheckDuration for slow handlers.
 const serverProbeLength = 5 * time.Second
 

@@ -22,14 +22,19 @@ type question struct {
 	itemsOfRun int  // the items of topology.queues in that run
 
 	forecasts   *model.Memo[string, *workermodel.Forecast] // of the long simulations of the first scenario, by their settings
-	withProfile func(*profile.Profile) *question           // returns the same question about other settings
+	withProfile func(*profile.Profile) (*question, error)  // returns the same question about other settings
 }
 
-func newQuestion(req plan.Request, p *profile.Profile, c *workermodel.Calibration) *question {
-	q := &question{req: req, original: p, scenarios: workermodel.New(req.Scenarios(), p, c), forecasts: &model.Memo[string, *workermodel.Forecast]{}}
+func newQuestion(req plan.Request, p *profile.Profile, c *workermodel.Calibration) (*question, error) {
+	scenarios, err := workermodel.New(req.Scenarios(), p, c)
+	if err != nil {
+		return nil, err
+	}
+
+	q := &question{req: req, original: p, scenarios: scenarios, forecasts: &model.Memo[string, *workermodel.Forecast]{}}
 	q.current = q.scenarios[0]
-	q.withProfile = func(other *profile.Profile) *question { return newQuestion(req, other, c) }
-	return q
+	q.withProfile = func(other *profile.Profile) (*question, error) { return newQuestion(req, other, c) }
+	return q, nil
 }
 
 // anyItem stands for the item of topology.queues where a key belongs to none.
@@ -51,18 +56,23 @@ func (q *question) IsFixed(item int, key string) bool {
 	return q.req.SetByUser(key) || keepsSharedPool
 }
 
-// keepsWorkers reports whether the plan must not recommend fewer workers than the profile has. That applies if the
-// user asks how long these workers take for a backlog, or which retries they need when their dependency is down.
+// changesLittle reports whether the search is for the smallest change, and not for the fewest handlers.
+func (q *question) changesLittle() bool { return q.isOfRun || q.req.KeepsSettings }
+
+// keepsWorkers reports whether the plan must not recommend fewer workers than the profile has.
 func (q *question) keepsWorkers() bool {
-	m := q.current
-	if q.isOfRun {
-		return true
+	return q.changesLittle() || !slices.ContainsFunc(q.scenarios, sizesWorkers)
+}
+
+// sizesWorkers reports whether a scenario says how many workers are enough. It does not if the user asks how long these
+// workers take for a backlog, or which retries they need when their dependency is down.
+func sizesWorkers(m *workermodel.Model) bool {
+	s := &m.Scenario
+	if s.Backlog > 0 || m.HasCampaign() {
+		limitsDrain := slices.ContainsFunc(m.Profile.Load.Classes, func(c profile.Class) bool { return workermodel.DrainObjective(s, c.Name) > 0 })
+		return s.Within > 0 || limitsDrain
 	}
-	if q.req.Backlog > 0 || m.HasCampaign() {
-		limitsDrain := slices.ContainsFunc(m.Profile.Load.Classes, func(c profile.Class) bool { return workermodel.DrainObjective(&m.Scenario, c.Name) > 0 })
-		return q.req.Within == 0 && !limitsDrain
-	}
-	return q.req.OutageOf == model.OfDependency && !workermodel.TrafficVaries(&m.Scenario)
+	return s.OutageOf != model.OfDependency || workermodel.TrafficVaries(s)
 }
 
 // items returns the number of items of topology.queues. A profile without that key counts as one.

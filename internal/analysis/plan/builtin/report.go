@@ -93,33 +93,40 @@ func (pl *planner) countReason(s *setting) string {
 		reason = "they meet every objective at the measured speed; fewer would miss even the tightest limit that holds if " + margin + " slower"
 	}
 
+	if spare := pl.req.Spare; spare > 0 && len(pl.scenarios) == 1 {
+		reason += ", with " + result.Plural(spare, "worker") + " lost"
+	}
 	if pl.planned.TotalQueues() > 1 || workermodel.QueueCount(pl.planned.Profile, s.item) > 1 {
 		return "for each work queue: " + reason
 	}
 	return reason
 }
 
-// writeVerdict adds the objectives, the misses and their causes.
+// writeVerdict adds the verdict on the chosen settings, and says if they lack the margin.
 func (pl *planner) writeVerdict() error {
-	answer := pl.plan
-	answer.Objectives = pl.verdict.Outcomes
-	answer.Implied = pl.impliedObjectives()
-
-	answer.Misses = append(plan.MissTexts(pl.misses), pl.invalidSettings()...)
-	answer.Met = len(answer.Misses) == 0
-
 	if misses := pl.chosen.MarginMisses; len(misses) > 0 {
-		answer.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: if handlers and servers are %s slower, %s",
+		pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: if handlers and servers are %s slower, %s",
 			format.Percent(pl.planned.Calibration.SafetyMargin()), plan.MissText(&misses[0]))}
 	}
 
 	causes, err := pl.explainMisses()
-	for _, text := range causes {
+	pl.writeMisses(append(pl.invalidSettings(), causes...))
+	return err
+}
+
+// writeMisses adds the objectives and the misses, followed by further reasons for a miss.
+func (pl *planner) writeMisses(reasons []string) {
+	answer := pl.plan
+	answer.Objectives = pl.verdict.Outcomes
+	answer.Implied = pl.impliedObjectives()
+
+	answer.Misses = plan.MissTexts(pl.misses)
+	for _, text := range reasons {
 		if !slices.Contains(answer.Misses, text) {
 			answer.Misses = append(answer.Misses, text)
 		}
 	}
-	return err
+	answer.Met = len(answer.Misses) == 0
 }
 
 // explainMisses says why the plan is missed. If the search has come nearer with other settings, it is their obstacle that
@@ -172,7 +179,7 @@ func (pl *planner) impliedObjectives() []plan.Implied {
 		isListed bool
 		kinds    []model.Kind
 	}{
-		{keepUp, decidesWorkers, []model.Kind{model.Overloaded, model.OverloadedInPeak, model.PublishersBehind, model.LeavesQueued}},
+		{keepUp, decidesWorkers, []model.Kind{model.Overloaded, model.OverloadedInPeak, model.PublishersBehind, model.LeavesQueued, model.NoWorkerLeft}},
 		{drain, req.Within > 0, []model.Kind{model.SlowDrain}},
 		{"recover from the outage", false, []model.Kind{model.NeverRecovers}},
 		{"park no message for lack of retries", req.Outage > 0 && !req.LimitsParked(), []model.Kind{model.ParksValid, model.ParksHopeless}},

@@ -17,6 +17,11 @@ import (
 // their runs show. It wraps model.ErrRequest or ErrNoMetric.
 func CheckRequest(r *plan.Request, p *profile.Profile) error {
 	r = &readingsOf(*r)[0]
+	p, err := r.In(p)
+	if err != nil {
+		return err
+	}
+
 	load := workermodel.PlannedLoad(&r.Scenario, &p.Load, 1)
 	switch err := cmp.Or(r.Check(), checkClassObjectives(&r.Scenario, p), checkAlarms(r, p)); {
 	case err != nil:
@@ -44,13 +49,33 @@ func CheckRequest(r *plan.Request, p *profile.Profile) error {
 // readingsOf returns the ways to plan a request. A percentile is not simulated in varying traffic. It holds if it does at
 // the constant rate of a peak, and also if even the oldest age is below its limit.
 func readingsOf(req plan.Request) (readings []plan.Request) {
-	constant := req
+	for _, pick := range []func([]model.Scenario) model.Scenario{
+		func(all []model.Scenario) model.Scenario { return all[0] },
+		func(all []model.Scenario) model.Scenario { return all[len(all)-1] },
+	} {
+		reading := req
+		reading.Scenario = pick(readingsOfScenario(req.Scenario))
+		reading.Further = nil
+		for _, s := range req.Further {
+			reading.Further = append(reading.Further, pick(readingsOfScenario(s)))
+		}
+		readings = append(readings, reading)
+	}
+
+	if hasTwo := func(s model.Scenario) bool { return len(readingsOfScenario(s)) > 1 }; !slices.ContainsFunc(req.Scenarios(), hasTwo) {
+		return readings[:1]
+	}
+	return readings
+}
+
+func readingsOfScenario(s model.Scenario) (readings []model.Scenario) {
+	constant := s
 	constant.MakePeakConstant()
-	if constant.Peak != req.Peak {
+	if constant.Peak != s.Peak {
 		readings = append(readings, constant)
 	}
 
-	byAge := req
+	byAge := s
 	byAge.LimitAgeForPercentiles()
 	if len(readings) == 0 || byAge.CheckTrafficObjectives() == nil {
 		readings = append(readings, byAge)

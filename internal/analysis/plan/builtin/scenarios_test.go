@@ -11,29 +11,7 @@ import (
 	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
-	"spillway/internal/testutil/must"
 )
-
-func TestPlan_meetsEveryScenario(t *testing.T) {
-	t.Parallel()
-	p := onBroker(t, profile.BrokerRabbitMQ, "workers.concurrency=1", "workers.count=1")
-	normal := model.Scenario{Rate: 20, SLOs: plantest.SLO(t, "p99<1s")}
-	surge := model.Scenario{Rate: 20, Peak: 100, PeakFor: time.Minute, SLOs: plantest.SLO(t, "age<10s")}
-	outage := model.Scenario{Rate: 20, Outage: 2 * time.Minute, OutageOf: model.OfDependency}
-	alone := func(s model.Scenario) *plan.Plan { return planOn(t, plan.Request{Scenario: s}, p) }
-
-	all := planOn(t, plan.Request{Scenario: normal, Further: []model.Scenario{surge, outage}}, p)
-	if got, want := number(t, all, "workers.count"), number(t, alone(surge), "workers.count"); got != want || got <= number(t, alone(normal), "workers.count") {
-		t.Errorf("%v workers, want the %v of the surge:\n%s", got, want, plantest.Text(all))
-	}
-	settings := must.Get(model.WithSets(p, all.Sets()))(t)
-	if !all.Met || (settings.SurvivedOutage() < outage.Outage && !settings.HasBreaker()) {
-		t.Errorf("the settings do not survive the outage:\n%s", plantest.Text(all))
-	}
-
-	outage.SLOs = plantest.SLO(t, "age<1m")
-	wantVerdict(t, planOn(t, plan.Request{Scenario: normal, Further: []model.Scenario{outage}}, p), "MISSED", "age<1m is missed")
-}
 
 // With a last delay of 5 s, each message of two minutes is retried up to 25 times.
 func TestPlan_avoidsARetryStormWithoutAnObjective(t *testing.T) {

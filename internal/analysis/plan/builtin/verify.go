@@ -74,6 +74,9 @@ func PrepareCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *wo
 // to count them. So a run can be so short that even the model expects it to miss what the plan meets.
 func shorten(check *plan.Check, p *profile.Profile, c *workermodel.Calibration, length time.Duration) error {
 	planned, err := model.WithSets(p, check.Plan.Sets())
+	if err == nil {
+		planned, err = check.Request.In(planned)
+	}
 	if err != nil {
 		return err
 	}
@@ -99,11 +102,18 @@ func shorten(check *plan.Check, p *profile.Profile, c *workermodel.Calibration, 
 func prepareRun(check *plan.Check, p *profile.Profile, length time.Duration) error {
 	// Prepare sets check.Profile. Apply the plan's settings alone first, since the timers and the load depend on them.
 	sets := check.Plan.Sets()
+	if check.Plan.IsCheck && !check.Request.SetByUser("topology.time_scale") { // a plan has this among its settings
+		sets = append(sets, "topology.time_scale=1")
+	}
 	if err := check.Prepare(p, sets); err != nil {
 		return err
 	}
 
-	planned := check.Profile
+	planned, err := check.Request.In(check.Profile)
+	if err != nil {
+		return err
+	}
+	sets = slices.Concat(sets, model.DifferingKeys(planned, check.Profile), workermodel.SetsWithoutSpare(planned, check.Request.Spare))
 	return check.Prepare(p, slices.Concat(sets, shorteningSets(check, planned), loadSets(check, planned, length)))
 }
 

@@ -18,7 +18,8 @@ import (
 type Answer struct {
 	*plan.Plan
 
-	req              plan.Request
+	asked            plan.Request
+	req              plan.Request // asked, without the spare instances
 	model            *servicemodel.Model
 	chosenPrediction servicemodel.Prediction // for the recommended settings, in an outage or in varying traffic
 	plannedCount     int                     // the recommended service.count; 0 if there is none
@@ -37,21 +38,39 @@ type Answer struct {
 // run. The same holds for a miss that rests on a weak point: a part of the curve that a further run may raise.
 // Errors wrap model.ErrRequest, ErrNoMetric or ErrNoRun.
 func Build(req plan.Request, p *profile.Profile, runs []model.Run) (*Answer, error) {
-	if err := cmp.Or(CheckRequest(&req, p), checkQueues(runs)); err != nil {
+	return build(req, p, runs, nil)
+}
+
+// build is Build with other retries than the service has, unless they are nil.
+func build(asked plan.Request, deployed *profile.Profile, runs []model.Run, retries *model.Retries) (*Answer, error) {
+	if err := cmp.Or(CheckRequest(&asked, deployed), checkQueues(runs)); err != nil {
 		return nil, err
 	}
 
+	req, p := withoutSpare(asked, deployed)
 	m, err := servicemodel.Calibrate(&req.Scenario, p, runs)
 	if err != nil {
 		return nil, err
 	}
+	if retries != nil {
+		m = m.WithRetries(*retries)
+	}
 
+	a, err := planUnlessWeak(req, m)
+	if err == nil {
+		a.asked = asked
+		addSpare(a, &asked, deployed)
+	}
+	return a, err
+}
+
+func planUnlessWeak(req plan.Request, m *servicemodel.Model) (*Answer, error) {
 	a, err := planWith(req, m)
 	if err != nil || len(a.Misses) == 0 {
 		return a, err
 	}
 
-	for _, weak := range weakPoints(m, givenCount(&req, p)) {
+	for _, weak := range weakPoints(m, givenCount(&req, m.Profile)) {
 		if weak.cannotChangeMiss(req) {
 			continue
 		}

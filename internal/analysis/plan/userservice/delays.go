@@ -24,8 +24,12 @@ func (a *Answer) planRetries() error {
 		return nil
 	}
 
+	decide := a.chooseRetries
+	if a.req.KeepsSettings {
+		decide = func(q *question) error { return judgeRetries(a, q) }
+	}
 	q := retryQuestion(m, &a.req)
-	if err := cmp.Or(a.addCurrentRow(q), a.chooseRetries(q)); err != nil {
+	if err := cmp.Or(a.addCurrentRow(q), decide(q)); err != nil {
 		return err
 	}
 
@@ -40,6 +44,41 @@ func (a *Answer) planRetries() error {
 		a.distrustModel(blockedDelaysText(delays) + ", and no run has had a single delay")
 	}
 	return err
+}
+
+// judgeRetries judges the model's instances and retries, in place of a search for others.
+func judgeRetries(a *Answer, q *question) error {
+	m := a.model
+	n := m.Profile.Service.Count
+	a.recommendCount(n, givenReason)
+	switch keepsUp := m.Curve.CapacityOf(n) > a.req.Rate; {
+	case !keepsUp && m.Curve.AnySaturated():
+		a.Misses = []string{whyTooFew(&m.Curve, n, a.req.Rate)}
+		return nil
+	case !keepsUp:
+		a.requestCapacityRun()
+		return nil
+	}
+
+	predicted, err := q.rangeOf(m.Outage.Retries, n, 0)
+	if err != nil {
+		return err
+	}
+	a.setPrediction(&predicted)
+	a.addDemand(n, a.req.Rate)
+	if m.Curve.IsUntested(n) {
+		a.noteExtrapolation(n)
+	}
+
+	if m.HasNewRetries {
+		a.Retries[0] = retryRow(m, "recommended", predicted.Median.Episode, &predicted)
+		return nil
+	}
+	a.doubtUnseenDelays()
+	if doubt := doubtOfAttempts(m, a.req.Outage); doubt != "" {
+		a.distrustModel(doubt)
+	}
+	return nil
 }
 
 // addCurrentRow adds the row for the service's current retry settings.

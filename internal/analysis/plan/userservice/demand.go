@@ -49,14 +49,14 @@ func (a *Answer) addDemand(n int, rate float64) {
 	}
 
 	a.Demand = demand
-	a.Connections = databaseConnections(a.model, n)
+	a.Connections = databaseConnections(a.model, n+a.req.Spare)
 	switch {
 	case a.Connections == nil && demand.LimitIsGiven && a.model.Profile.Service.UsesDatabase():
 		a.doubt = "no run counted the service's database connections, which takes a run of this release"
 	case a.Connections == nil || demand.ConnectionLimit == nil || *a.Connections <= *demand.ConnectionLimit: // no known excess
 	case demand.LimitIsGiven:
 		a.Misses = append(a.Misses, fmt.Sprintf("%s open %s database connections, and the limit is %s; use a pooler or smaller pools, and plan again",
-			model.InstancesText(n), format.Count(*a.Connections), format.Count(*demand.ConnectionLimit)))
+			model.InstancesText(n+a.req.Spare), format.Count(*a.Connections), format.Count(*demand.ConnectionLimit)))
 	default:
 		a.Certainty.AddCaveat("%s database connections exceed the test server's %s; give yours with --max-connections",
 			format.Count(*a.Connections), format.Count(*demand.ConnectionLimit))

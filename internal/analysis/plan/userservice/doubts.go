@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/model"
@@ -109,7 +110,7 @@ func (a *Answer) doubtUnseenDelays() {
 	// Delays lists its last value once: with [1s 5s] and 4 retries seen, the runs have shown 5s three times.
 	timesLastDelaySeen := seen.MaxRetriesSeen - len(seen.Current.Delays) + 1
 	delaysStoppedGrowing := timesLastDelaySeen >= servicemodel.PlateauLength
-	if !seen.HasDelaysFromRuns() || delaysStoppedGrowing {
+	if !seen.HasDelaysFromRuns() || delaysStoppedGrowing || a.model.HasNewRetries {
 		return
 	}
 
@@ -124,10 +125,8 @@ func (a *Answer) doubtUnseenDelays() {
 func (a *Answer) assessDelays() (doubt string, err error) {
 	m := a.model
 	retries := m.Outage.Retries
-	if failures := retries.FailuresIn(a.req.Outage); m.Retries.AttemptsAreUnknown() && failures > m.Retries.MaxRetriesSeen {
-		return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; "+
-			"state the attempts with --set %s=N, or %d if it never gives up",
-			failures, m.Retries.MaxRetriesSeen, model.AttemptsKey, model.MaxAttempts), nil
+	if doubt := doubtOfAttempts(m, a.req.Outage); doubt != "" {
+		return doubt, nil
 	}
 
 	if len(retries.Delays) > 0 {
@@ -138,6 +137,16 @@ func (a *Answer) assessDelays() (doubt string, err error) {
 		return "no run timed the service's attempts", nil
 	}
 	return a.compareWithOutageRuns()
+}
+
+// doubtOfAttempts says that the service may give up in an outage, if no run shows that it does not.
+func doubtOfAttempts(m *servicemodel.Model, outage time.Duration) string {
+	failures := m.Outage.Retries.FailuresIn(outage)
+	if m.HasNewRetries || !m.Retries.AttemptsAreUnknown() || failures <= m.Retries.MaxRetriesSeen {
+		return ""
+	}
+	return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; state the attempts with --set %s=N, or %d if it never gives up",
+		failures, m.Retries.MaxRetriesSeen, model.AttemptsKey, model.MaxAttempts)
 }
 
 // assessOutageRun checks whether the run with the longest outage shows what a service without retry

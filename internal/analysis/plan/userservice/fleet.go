@@ -92,7 +92,7 @@ func (a *Answer) sizeFleet(w *servicemodel.Workload) error {
 			Outage:       outage > 0,
 			Instances:    size.count,
 			Extrapolated: m.Curve.IsUntested(size.count),
-			Connections:  databaseConnections(m, size.count),
+			Connections:  databaseConnections(m, size.count+a.req.Spare),
 			Simulated:    predicted.Median.Figures,
 			Least:        predicted.Least.Figures,
 			Greatest:     predicted.Greatest.Figures,

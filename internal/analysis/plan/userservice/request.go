@@ -41,8 +41,6 @@ func checkQueues(runs []model.Run) error {
 // checkObjectiveKinds rejects the objectives that only a plan for the built-in workers takes.
 func checkObjectiveKinds(r *plan.Request) error {
 	switch classes := r.ClassesWithObjective(); {
-	case len(r.Further) > 0:
-		return fmt.Errorf("%w: a plan of your own service has one scenario", model.ErrRequest)
 	case len(classes) > 0:
 		return fmt.Errorf("%w: %w, so --slo cannot name %s", model.ErrRequest, ErrClassObjective, classes[0])
 	case r.Backlog > 0 && len(r.SLOs) > 0:
@@ -127,7 +125,7 @@ const givenReason = plan.GivenReason
 // givenCount returns the service.count that the user has set, or 0. A profile cannot hold a count above
 // MaxRunInstances, so such a count, and no other, is in r.Instances.
 func givenCount(r *plan.Request, p *profile.Profile) int {
-	if r.SetByUser(model.InstancesKey) {
+	if r.SetByUser(model.InstancesKey) || r.KeepsSettings {
 		return cmp.Or(r.Instances, p.Service.Count)
 	}
 	return r.Instances

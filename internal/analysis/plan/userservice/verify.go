@@ -42,6 +42,10 @@ func (a *Answer) WhyNotRun() string {
 	switch {
 	case !a.Verifiable():
 		return a.Plan.WhyNotRun()
+	case a.IsMissed():
+		return "the runs have shown that it is missed"
+	case a.Fleet != nil && a.model.HasNewRetries:
+		return "the run of a fleet keeps the current retries"
 	case a.Fleet != nil: // its run is scaled down, and keeps the retry settings
 		return ""
 	case a.ExceedsRun():
@@ -77,7 +81,7 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 		if load.Backlog == 0 && a.plannedCount > 0 {
 			load.Warmup = warmupOf(a.model, a.plannedCount, a.req.Rate)
 		}
-		sets = append(a.Sets(), a.req.WithoutUserKeys(load.Sets())...)
+		sets = append([]string{fmt.Sprint(model.InstancesKey, "=", a.plannedCount)}, a.req.WithoutUserKeys(load.Sets())...)
 
 		check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 			// A percentile is proven only if its whole confidence interval meets the objective. Without that proof

@@ -27,6 +27,10 @@ import (
 const gateHelp = `Decide whether a change may be merged. A baseline and the candidate run in pairs on the same
 servers, so the result does not depend on which machine runs the job.
 
+It also judges the scenarios in the base's section plan, and those that the change adds. The
+built-in workers are simulated from one short run, before the pairs. Where no scenario covers it, a
+loss of a tenth of their capacity, or of the longest outage that parks no message, fails too.
+
 With --base, the candidate is the working tree, and the baseline is the commit at which HEAD left
 REF. Each side is built by service.build, and runs with its own schema and settings. Both get the
 load, messages, faults and thresholds of the base, and every --set. A failure prints the commit

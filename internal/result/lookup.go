@@ -188,27 +188,27 @@ func isNumber(t reflect.Type) bool {
 // Paths lists the paths of result.json in file order, with "*" for map keys and list indexes.
 func Paths() []string { return PathsOf(reflect.TypeFor[Result]()) }
 
-// PathsOf is like Paths for the type of another JSON document.
-func PathsOf(document reflect.Type) []string { return pathsOf(document, "") }
+// PathsOf is like Paths for the type of another JSON document. Such a document within itself is one path.
+func PathsOf(document reflect.Type) []string { return pathsOf(document, document, "") }
 
-func pathsOf(t reflect.Type, path string) []string {
+func pathsOf(document, t reflect.Type, path string) []string {
 	t = deref(t)
 	switch {
-	case isOpaque(t):
+	case isOpaque(t), t == document && path != "":
 		return []string{path}
 	case t.Kind() == reflect.Struct:
 		var out []string
 		for _, k := range keysOf(t) {
-			out = append(out, pathsOf(k.typ, Joined(".", path, k.name))...)
+			out = append(out, pathsOf(document, k.typ, Joined(".", path, k.name))...)
 		}
 		for f := range t.Fields() {
 			if isInlined := f.Anonymous && f.Tag.Get("json") == ""; isInlined {
-				out = append(out, pathsOf(f.Type, path)...)
+				out = append(out, pathsOf(document, f.Type, path)...)
 			}
 		}
 		return out
 	case t.Kind() == reflect.Map || t.Kind() == reflect.Slice:
-		return pathsOf(t.Elem(), path+".*")
+		return pathsOf(document, t.Elem(), path+".*")
 	default:
 		return []string{path}
 	}

@@ -82,7 +82,7 @@ func TestREADME_hasOnlyExamplesThatAreRun(t *testing.T) {
 // shownProfile returns the code block of the profile that the README shows.
 func shownProfile(t *testing.T) string {
 	t.Helper()
-	return "```yaml\n" + string(must.Get(os.ReadFile("../examples/mail.yaml"))(t)) + "```\n"
+	return "```yaml\n" + string(must.Get(os.ReadFile("../examples/labels.yaml"))(t)) + "```\n"
 }
 
 func TestREADME_showsAWholeProfile(t *testing.T) {

@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -114,6 +115,7 @@ func (s *session) loop() {
 	deliveries := s.consumer.Deliveries()
 	stopping := s.stopping
 	lingered, callEnded := s.collector.events()
+	mayDispatch := cmp.Or(lingered, s.throttle.due()) // a session has at most one of the two
 	for {
 		incoming := deliveries
 		if len(s.undispatched) > 0 { // backpressure: leave further deliveries with the broker
@@ -128,9 +130,7 @@ func (s *session) loop() {
 			s.receive(batch)
 		case <-s.results.wakeup:
 			s.settleAll()
-		case <-lingered:
-			s.dispatch()
-		case <-s.throttle.due():
+		case <-mayDispatch:
 			s.dispatch()
 		case <-callEnded:
 			s.endBatchCall()

@@ -224,10 +224,8 @@ func (s *Pool) resize(ctx context.Context, group *errgroup.Group) {
 		case n := <-s.targetSize:
 			n = min(n, s.cfg.MaxWorkers) - s.cfg.Workers
 			for len(stopExtra) < n {
-				stopping, stop := context.WithCancel(s.stopping)
 				w := s.ownWorker(s.cfg.Workers + len(stopExtra))
-				w.stopping = stopping
-				stopExtra = append(stopExtra, stop)
+				stopExtra = append(stopExtra, w.makeRemovable())
 				group.Go(func() error { return w.run(ctx) })
 			}
 
@@ -256,6 +254,12 @@ type worker struct {
 	queue    string
 	breaker  *event.BreakerMember
 	stopping context.Context // done when the worker is to stop gracefully
+}
+
+// makeRemovable returns a function that stops this worker alone. Call it before run.
+func (w *worker) makeRemovable() (stop context.CancelFunc) {
+	w.stopping, stop = context.WithCancel(w.stopping)
+	return stop
 }
 
 // run consumes until Stop, reconnecting with backoff when the channel ends.

@@ -4,6 +4,8 @@ package result
 type PerWorker struct {
 	Busiest WorkerLoad `json:"busiest"`
 	Idlest  WorkerLoad `json:"idlest"`
+
+	Keys Spread `json:"-"` // evidence for Bottleneck: the shards or partitions; zero unless a key chooses the worker
 }
 
 // WorkerLoad is what one worker did during the measured load.

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/settings"
 	"spillway/internal/validate"
 )
 
@@ -21,7 +22,7 @@ import (
 type PerWorker struct {
 	lifecycle.None
 	event.NopWork
-	atStart     int
+	profile     *profile.Profile
 	workers     []workerSums
 	from, until atomic.Int64 // the measured load; each is unset until it has come
 }
@@ -40,7 +41,7 @@ type workerSums struct {
 
 // NewPerWorker returns the part for a profile.
 func NewPerWorker(p *profile.Profile) *PerWorker {
-	m := &PerWorker{atStart: p.TotalWorkers()}
+	m := &PerWorker{profile: p}
 	for _, w := range p.WorkersByQueue() {
 		for range max(w.Count, w.Scale.Max) {
 			m.workers = append(m.workers, workerSums{handlers: w.Concurrency})
@@ -87,15 +88,16 @@ func (m *PerWorker) Handled(e event.Handled) {
 }
 
 // Report implements lifecycle.Part. It leaves out the workers that the autoscaler never used.
-func (m *PerWorker) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
+func (m *PerWorker) Report(facts *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
 	seconds := time.Duration(m.until.Load() - m.from.Load()).Seconds()
 	if m.until.Load() == unset || seconds <= 0 {
 		return
 	}
 
 	var loads []result.WorkerLoad
+	atStart := m.profile.TotalWorkers()
 	for i := range m.workers {
-		if load := m.workers[i].load(i, seconds); i < m.atStart || load.Handled > 0 {
+		if load := m.workers[i].load(i, seconds); i < atStart || load.Handled > 0 {
 			loads = append(loads, load)
 		}
 	}
@@ -105,6 +107,25 @@ func (m *PerWorker) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.F
 		return cmp.Or(cmp.Compare(b.Handled, a.Handled), cmp.Compare(a.Held, b.Held))
 	})
 	res.PerWorker = &result.PerWorker{Busiest: loads[0], Idlest: loads[len(loads)-1]}
+	if m.profile.RoutesByKey() {
+		res.PerWorker.Keys = keySpread(m.profile, facts.Account.Offered)
+	}
+}
+
+// keySpread returns how the keys divide the first of the offered messages among the shards or partitions.
+func keySpread(p *profile.Profile, offered int64) result.Spread {
+	const maxSample = 20_000 // gives a share within one percent
+	placeOf := settings.Partition(&p.Load)
+	counts := make([]int64, cmp.Or(p.Kafka.Partitions, p.Workers.Count))
+	if p.Sharded() {
+		placeOf = settings.Shard(&p.Load)
+		counts = make([]int64, p.Order.Shards)
+	}
+
+	for seq := range min(offered, maxSample) {
+		counts[placeOf(seq, len(counts))]++
+	}
+	return result.SpreadOf(counts)
 }
 
 func (w *workerSums) load(index int, seconds float64) result.WorkerLoad {

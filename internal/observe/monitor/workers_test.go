@@ -30,3 +30,13 @@ func TestPerWorker_countsOnlyTheMeasuredLoad(t *testing.T) {
 		t.Errorf("got %+v, want %+v", *res.PerWorker, want)
 	}
 }
+
+func TestKeySpread_hasTheHotShareAndAPartOfTheRest(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{profile.OrderNone, profile.OrderSharded} {
+		p := &profile.Profile{Load: profile.Load{HotKeyShare: 0.7}, Workers: profile.Workers{Count: 6}, Order: profile.Order{Policy: policy, Shards: 6}}
+		if got := keySpread(p, 1e6); got.Count != 6 || got.Busiest < 0.74 || got.Busiest > 0.76 {
+			t.Errorf("with the policy %s: %+v, want 0.7 + 0.3 / 6", policy, got)
+		}
+	}
+}

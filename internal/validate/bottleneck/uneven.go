@@ -1,13 +1,11 @@
 package bottleneck
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/settings"
 )
 
 // This file has the rules for built-in workers whose loads differ, so that the means over all of them show no limit.
@@ -60,12 +58,16 @@ func hotPartition(r *workerRun) *finding {
 	if isSaturated := fillsShard || r.busiestWorkerShare() >= saturated; !isSaturated || !r.profile.RoutesByKey() {
 		return nil
 	}
-	spread, noun := r.keySpread()
+	spread := r.result.PerWorker.Keys
 	if !isUneven(spread, min(r.activeWorkers(), float64(spread.Count))) {
 		return nil
 	}
 
 	w := &r.profile.Workers
+	noun := "partition"
+	if r.profile.Sharded() {
+		noun = "shard"
+	}
 	a := advice{text: "More workers or " + noun + "s do not help. Use a key with more values, or make the handler faster."}
 	if !r.profile.Sharded() && !w.Polls() {
 		a.text = "More workers do not help. Use a key with more values, or more handlers if its messages need no order."
@@ -77,23 +79,4 @@ func hotPartition(r *workerRun) *finding {
 		evidence: fmt.Sprintf("The busiest of %d %ss has %s of the messages, and its worker is busy %s of the time. The idlest worker is busy %s.",
 			spread.Count, noun, percentText(spread.Busiest), percentText(r.busiestWorkerShare()), percentText(r.result.PerWorker.Idlest.Handlers)),
 	}
-}
-
-// keySpread returns how the keys divide the first messages among the shards or partitions, and the name of those.
-func (r *workerRun) keySpread() (result.Spread, string) {
-	const maxSample = 100_000
-	p := r.profile
-	noun := "partition"
-	placeOf := settings.Partition(&p.Load)
-	counts := make([]int64, cmp.Or(p.Kafka.Partitions, p.Workers.Count))
-	if p.Sharded() {
-		noun = "shard"
-		placeOf = settings.Shard(&p.Load)
-		counts = make([]int64, p.Order.Shards)
-	}
-
-	for seq := range min(r.result.Messages.Offered, maxSample) {
-		counts[placeOf(seq, len(counts))]++
-	}
-	return result.SpreadOf(counts), noun
 }

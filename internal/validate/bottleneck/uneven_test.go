@@ -11,8 +11,12 @@ import (
 func perWorker(busiest, idlest result.WorkerLoad) change {
 	return func(r *result.Result) {
 		r.PerWorker = &result.PerWorker{Busiest: busiest, Idlest: idlest}
-		r.Messages.Offered = 1000
 	}
+}
+
+// busiestOfSix gives one of six partitions or shards this share of the messages.
+func busiestOfSix(share float64) change {
+	return func(r *result.Result) { r.PerWorker.Keys = result.Spread{Count: 6, Busiest: share, Sample: 1000} }
 }
 
 // inBuffers lets messages wait 1 s in the prefetch, while half of the handlers are idle.
@@ -47,14 +51,14 @@ func TestFind_workersThatDiffer(t *testing.T) {
 		want, set, says string
 	}{
 		"a hot partition": {
-			kafka + "load.hot_key_share=0.7", []change{queued(0.25, 0.02), oneIsFull}, "message-keys", "workers.concurrency=3", "The busiest of 6 partitions has 7",
+			kafka + "load.hot_key_share=0.7", []change{queued(0.25, 0.02), oneIsFull, busiestOfSix(0.75)}, "message-keys", "workers.concurrency=3", "of 6 partitions has 75 %",
 		},
-		"a hot shard": {sharded + "load.hot_key_share=1", []change{queued(0.25, 0.02), oneIsFull}, "message-keys", "", "of 6 shards has 100 %"},
+		"a hot shard": {sharded + "load.hot_key_share=1", []change{queued(0.25, 0.02), oneIsFull, busiestOfSix(1)}, "message-keys", "", "of 6 shards has 100 %"},
 		"a hot shard with a round trip after each message": {
-			sharded + "load.hot_key_share=1", []change{queued(0.1, 0.02), perWorker(result.WorkerLoad{Handlers: 0.6}, result.WorkerLoad{})}, "message-keys", "", "busy 60 %",
+			sharded + "load.hot_key_share=1", []change{queued(0.1, 0.02), perWorker(result.WorkerLoad{Handlers: 0.6}, result.WorkerLoad{}), busiestOfSix(1)}, "message-keys", "", "busy 60 %",
 		},
-		"a hot key that is light": {kafka + "load.hot_key_share=0.7", []change{queued(0.1, 0.02), perWorker(result.WorkerLoad{Handlers: 0.4}, result.WorkerLoad{})}, "unclear", "", ""},
-		"even shards":             {sharded, []change{queued(1, 0.12), oneIsFull}, "concurrency", "order.shards=18 workers.count=18", "busy 100 %"},
+		"a hot key that is light": {kafka + "load.hot_key_share=0.7", []change{queued(0.1, 0.02), perWorker(result.WorkerLoad{Handlers: 0.4}, result.WorkerLoad{}), busiestOfSix(0.75)}, "unclear", "", ""},
+		"even shards":             {sharded, []change{queued(1, 0.12), oneIsFull, busiestOfSix(0.18)}, "concurrency", "order.shards=18 workers.count=18", "busy 100 %"},
 		"a slow worker":           {slow, []change{inBuffers, oneIsSlow}, "prefetch", "workers.prefetch=10 workers.ack_batch=10", "A slow worker holds 48"},
 		"a slow group member":     {slow + "broker=kafka", []change{inBuffers, oneIsSlow}, "concurrency", "", "No other worker can take"},
 		"a slow worker among full ones": {

@@ -38,13 +38,26 @@ type faults struct {
 // until the next call.
 func (f *faults) sharesOf(handler *slot, now time.Duration) *service.Shares {
 	shares := &handler.class.Fail
-	for _, o := range [...]*Outage{f.ofWorkers.activeAt(now), f.activeAt(now)} {
-		if o != nil && isSet(&o.Fail) && o.Fail.Hits(int(handler.worker), handler.class.Name) {
-			f.combined = shares.Under(o.Fail)
-			shares = &f.combined
-		}
+	if o := f.ofWorkers.activeAt(now); o != nil {
+		shares = f.under(&o.Fail, shares, handler)
+	}
+	if o := f.activeAt(now); o != nil {
+		shares = f.under(&o.Fail, shares, handler)
 	}
 	return shares
+}
+
+// under applies a fault to the shares of a handler, if it hits that.
+func (f *faults) under(fault, shares *service.Shares, handler *slot) *service.Shares {
+	switch {
+	case !isSet(fault) || !fault.Hits(int(handler.worker), handler.class.Name):
+		return shares
+	case !fault.Slows() && !shares.Slows(): // the same result, without a copy
+		return fault
+	default:
+		f.combined = shares.Under(*fault)
+		return &f.combined
+	}
 }
 
 // isSet reports whether the shares change any attempt. It is much faster than a comparison with the zero value.

@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -21,18 +22,15 @@ func TestMemoryLimit_isRefusedForABrokerGivenByAddress(t *testing.T) {
 	}
 }
 
-func TestMemoryLimit_belowTheIdleSizeWarnsAndIsRestored(t *testing.T) {
+func TestMemoryLimit_belowTheIdleSizeEndsTheRunAndIsRestored(t *testing.T) {
 	t.Parallel()
 	env := takeStack(t).env()
-	blocked := runProfile(t, call{args: short(set("topology.memory_limit=10MB", "drain.timeout=2s", "load.shed_after=1s")...), env: env}, result.ExitInvalid)
-	blocked.finding(t, result.CodeLimitBelowIdle)
-	if m := blocked.MemoryLimit; m.AlarmAtEnd == nil || !*m.AlarmAtEnd || !strings.Contains(blocked.stdout, "the alarm did not clear") {
-		t.Errorf("%+v\n%s", m, blocked.stdout)
+	end := spillway(t, call{args: short(set("topology.memory_limit=10MB")...), env: env})
+	if end.code != result.ExitEnvironment || !regexp.MustCompile(`idle size of [1-9]\d+ MB`).MatchString(strings.Join(strings.Fields(end.stderr), " ")) {
+		t.Errorf("exit %d\n%s", end.code, end.output())
 	}
-	checkNotBlocked(t, env)
 
-	killed := start(t, call{args: short("--set", "topology.memory_limit=10MB", "-z", endless), env: env})
-	killed.awaitOutput("is below the broker's idle size")
+	killed, _ := startBlocked(t, env)
 	waiting := start(t, call{args: short(), env: env})
 	waiting.awaitOutput("waiting: a server of the running stack is reserved")
 	killed.signal(syscall.SIGKILL)
@@ -41,7 +39,7 @@ func TestMemoryLimit_belowTheIdleSizeWarnsAndIsRestored(t *testing.T) {
 	}
 
 	roomy := runProfile(t, call{args: short(set("topology.memory_limit=64GB")...), env: env}, 0)
-	if m := roomy.MemoryLimit; m.BlockedAtBacklog != nil || *m.AlarmAtEnd || roomy.HasFinding(result.CodeLimitBelowIdle) {
+	if m := roomy.MemoryLimit; m.BlockedAtBacklog != nil || *m.AlarmAtEnd {
 		t.Errorf("%+v\n%s", m, roomy.stdout)
 	}
 }
@@ -56,9 +54,9 @@ func checkNotBlocked(t *testing.T, env []string) run {
 	return r
 }
 
-func TestMemoryLimit_isReachedByABacklog(t *testing.T) {
-	t.Parallel()
-	env := takeStack(t).env()
+// startBlocked returns an endless run whose backlog has reached its limit, and the run's directory.
+func startBlocked(t *testing.T, env []string) (*process, string) {
+	t.Helper()
 	const room = 40 << 20
 	limit := int64(*checkNotBlocked(t, env).Utilization.BrokerResidentPeakBytes) + room
 
@@ -70,6 +68,13 @@ func TestMemoryLimit_isReachedByABacklog(t *testing.T) {
 		series, err := result.ReadSeries(dir)
 		return err == nil && slices.ContainsFunc(series.Numbers["blocked_seconds"], func(x float64) bool { return x > 0 })
 	})
+	return p, dir
+}
+
+func TestMemoryLimit_isReachedByABacklog(t *testing.T) {
+	t.Parallel()
+	env := takeStack(t).env()
+	p, dir := startBlocked(t, env)
 	p.signal(syscall.SIGINT)
 
 	r := readRun(t, p.wait(), dir, result.ExitInterrupted)

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"strings"
 	"testing"
 
 	"spillway/internal/result"
@@ -11,8 +10,8 @@ import (
 	"spillway/internal/result/resulttest"
 )
 
-// TestMistakes_areNamedAndMended runs the built-in profile of each mistake, and then again with the flags
-// that its answer prints.
+// TestMistakes_areNamedAndMended runs the built-in profile of each mistake, and then again with the settings
+// of its line Next.
 func TestMistakes_areNamedAndMended(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
@@ -37,8 +36,7 @@ func TestMistakes_areNamedAndMended(t *testing.T) {
 			if want := result.CountText(r.Messages.Shed) + " orders have no event"; name == "dual-write" && found[0].What != want {
 				t.Errorf("%q, want %q", found[0].What, want)
 			}
-			_, flags, _ := strings.Cut(found[0].Fix, ": ")
-			wantMended(t, runProfile(t, s.call(append(args, strings.Fields(flags)...)...), result.ExitPass))
+			wantMended(t, runProfile(t, s.call(append(args, set(r.Bottleneck.Set...)...)...), result.ExitPass))
 		})
 	}
 	t.Run("delayed-retry", func(t *testing.T) {

@@ -93,7 +93,8 @@ func editableSource(file string) (profile.Source, error) {
 func IsWorthSaving(setting string) bool {
 	key, value, _ := strings.Cut(setting, "=")
 	isOfTheTest := slices.ContainsFunc(testKeys, func(section string) bool { return IsAtOrBelow(key, section) })
-	return !isOfTheTest && !sweep.IsCondition(profile.Axis{Key: key}) && !strings.Contains(value, secret.Placeholder)
+	isCondition := sweep.IsCondition(profile.Axis{Key: key}) && key != "topology.memory_limit" // a sweep cannot choose it, but advice can
+	return !isOfTheTest && !isCondition && !strings.Contains(value, secret.Placeholder)
 }
 
 var testKeys = []string{

@@ -182,6 +182,16 @@ func (p *Profile) WorkersByClass() (all []Workers) {
 	return all
 }
 
+// HopelessClasses returns the names of the classes of which every call fails, and is retried.
+func (p *Profile) HopelessClasses() (names []string) {
+	for _, c := range p.Load.Classes {
+		if fail := p.Workers.ForClass(c).Fail; fail.Transient+fail.Unknown >= 1 {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
 // WorstFail returns the highest fraction of each simulated failure that any class has outside faults.
 func (p *Profile) WorstFail() (worst Fail) {
 	for _, w := range p.WorkersByClass() {

@@ -54,6 +54,19 @@ func (p *Profile) HoldLimit() (limit time.Duration, name string) {
 	}
 }
 
+// SetForLongCall returns the key=value setting with which a call of that length stays well within HoldLimit.
+func (p *Profile) SetForLongCall(call time.Duration) string {
+	limit := (2*call + time.Second).Truncate(time.Second)
+	switch {
+	case p.Broker == BrokerRabbitMQ:
+		return "topology.consumer_timeout=" + limit.String()
+	case p.SQS.FixedVisibility:
+		return "sqs.fixed_visibility=false"
+	default:
+		return "workers.poll.max_interval=" + limit.String()
+	}
+}
+
 // followPoll makes the size of a round the prefetch, unless the user has given that too. A saved profile states
 // every key, so a stated prefetch gives way if it is the default, or if the size is overridden.
 func (d *decoder) followPoll(p *Profile) {

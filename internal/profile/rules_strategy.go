@@ -42,6 +42,36 @@ func (t *Topology) RetriesByCopy() bool {
 	return t.Strategy == StrategyTTLTiers || t.Strategy == StrategyMessageTTL
 }
 
+// RetriesAtOnce reports whether a failed message returns without a delay, as it may even with the delayed retry of
+// RabbitMQ 4.3.
+func (t *Topology) RetriesAtOnce() bool {
+	if t.Strategy != StrategyDelayedRetry {
+		return t.Strategy == StrategyRequeue
+	}
+	// Unless its type is "all", the delayed retry skips one of the two ways in which a worker can return a message.
+	undelayedByType := map[string]string{"failed": ReturnByNack, "returned": ReturnByReject}
+	return t.ReturnBy == undelayedByType[t.DelayedRetryType]
+}
+
+// SetsForTiers returns the key=value settings that make retries wait in one queue per delay. They also reset the settings that
+// only fit another strategy.
+func (p *Profile) SetsForTiers() []string {
+	sets := []string{"topology.strategy=" + StrategyTTLTiers}
+	if p.Topology.ReturnBy == ReturnByNack {
+		sets = append(sets, "topology.return_by="+ReturnByReject)
+	}
+	if p.Topology.DelayedRetryType != "all" {
+		sets = append(sets, "topology.delayed_retry_type=all")
+	}
+	if p.Kafka.Group == GroupShare {
+		sets = append(sets, "kafka.group="+GroupConsumer)
+	}
+	return sets
+}
+
+// SetForFewAttempts limits the attempts so that a message which cannot succeed is soon parked.
+const SetForFewAttempts = "retry.attempts=4"
+
 // checkDelayedExchange rejects the strategy that uses RabbitMQ's delayed-message plugin, even if
 // the broker has the plugin. It keeps delayed messages on one node, in a table that clients cannot
 // read, and does not support mandatory publishes. It was discontinued with RabbitMQ 4.2, because

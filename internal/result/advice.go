@@ -1,6 +1,10 @@
 package result
 
-import "slices"
+import (
+	"slices"
+
+	"spillway/internal/profile"
+)
 
 // Advice is what the simulation of a run says about a change. Without a Change, the rules of Bottleneck advise.
 type Advice struct {
@@ -31,12 +35,27 @@ type AdvisedFigure struct {
 	IsWorse   bool     `json:"worse"`
 }
 
-// HasKnownMistake reports whether a finding has diagnosed a mistake, whose fix comes before any other advice.
+// HasKnownMistake reports whether a finding has diagnosed a mistake, whose fix is part of any advice.
 func (r *Result) HasKnownMistake() bool {
-	return slices.ContainsFunc(r.Findings, func(f Finding) bool {
-		isSimulated := f.Code == CodeConsumerTimeout && r.Service == nil
-		return IsDiagnosis(f.Code) && !isSimulated
-	})
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return IsDiagnosis(f.Code) || f.Code == CodeLateRetries })
+}
+
+// LoopRetries is the number of immediate retries that make a loop, even if the message succeeds in the end. The diagnosis
+// of a user's service has the same limit.
+const LoopRetries = 10
+
+// LoopingClass returns a class of the built-in workers that can never succeed, and whose messages have looped; or "".
+func (r *Result) LoopingClass(p *profile.Profile) string {
+	if !p.Topology.RetriesAtOnce() || p.AttemptsInEffect() <= LoopRetries {
+		return ""
+	}
+
+	for _, name := range p.HopelessClasses() {
+		if c := r.Classes[name]; c != nil && OrZero(c.Messages.Offered) > 0 && OrZero(c.Messages.RetriesScheduled) >= LoopRetries**c.Messages.Offered {
+			return name
+		}
+	}
+	return ""
 }
 
 // SimulatedChange returns the change that a simulation has found, or nil.

@@ -1,6 +1,11 @@
 package result
 
-import "spillway/internal/profile"
+import (
+	"slices"
+	"time"
+
+	"spillway/internal/profile"
+)
 
 // Backpressure is how the broker has slowed or refused the producer, over the whole run. The terminal,
 // the page and Grafana all show these figures. A message can count for several of them.
@@ -96,13 +101,20 @@ func (r *Result) UnfinishedGrew() bool {
 	return OrZero(r.Signals.UnfinishedGrowth) > 0 || len(r.ClassesBehind()) > 0
 }
 
-// HeldTooLong reports whether Kafka or SQS has taken deliveries back from the built-in workers, because they were unacked
+// HeldTooLong reports whether the broker has taken deliveries back from the built-in workers, because they were unacked
 // at profile.Profile.HoldLimit.
 func (r *Result) HeldTooLong(p *profile.Profile) bool {
-	if p.Workers.Poll.MaxInterval > 0 {
+	limit, _ := p.HoldLimit()
+	switch {
+	case p.Workers.Poll.MaxInterval > 0:
 		return r.Signals.ConsumerCancels > 0
-	}
-	if !p.SQS.FixedVisibility || p.Service.Configured() || r.Latency.Sojourn == nil {
+	case p.Service.Configured():
+		return false
+	case p.Broker == profile.BrokerRabbitMQ: // since 4.3 it cancels the consumer, and before that it closes the channel
+		hasOtherCause := slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return !f.HitsHandlers() }) || p.WorstFail().Dies > 0
+		wasOldEnough := r.OldestAge.Unsettled != nil && r.OldestAge.Unsettled.Max >= limit.Seconds()
+		return r.Signals.ConsumerCancels+r.Signals.Reconnects > 0 && r.Messages.Redelivered > 0 && wasOldEnough && !hasOtherCause
+	case !p.SQS.FixedVisibility || r.Latency.Sojourn == nil:
 		return false
 	}
 
@@ -112,8 +124,23 @@ func (r *Result) HeldTooLong(p *profile.Profile) bool {
 		unexplained -= r.Messages.RetriesScheduled
 	}
 	hasOtherCause := len(p.Faults) > 0 || p.WorstFail().Dies > 0
-	limit, _ := p.HoldLimit()
 	return unexplained > 0 && !hasOtherCause && r.Latency.Sojourn.Max >= limit.Seconds()
+}
+
+// CallBeyondHoldLimit returns the length of a call that alone has exceeded profile.Profile.HoldLimit, or 0. The measured
+// times lack a call that never ended, so the means in the profile count too.
+func (r *Result) CallBeyondHoldLimit(p *profile.Profile) (longest time.Duration) {
+	if r.Latency.Service != nil {
+		longest = time.Duration(r.Latency.Service.Max * float64(time.Second))
+	}
+	for _, w := range p.WorkersByClass() {
+		longest = max(longest, min(w.Service.Mean, w.HandlerTimeout))
+	}
+
+	if limit, _ := p.HoldLimit(); longest < limit {
+		return 0
+	}
+	return longest
 }
 
 // MemoryLimit is what topology.memory_limit did. Signals has the time for which publishers were blocked.

@@ -63,7 +63,7 @@ var Codes = map[Kind][]string{
 		CodeHeldByBroker, CodeLiteralValues, CodeMaskedSecret, CodeMembersRemoved, CodeMetastable, CodeNegativeDurations,
 		CodeNotDrained, CodeOrder, CodeOrdersRefused, CodePublishesFailed, CodeQuota, CodeRemoteNotAudited,
 		CodePriorityIgnored, CodeSerializationFailures, CodeStandIn, CodeStaticMembers, CodeTimelinesUnsaved, CodeTracesUnsent, CodeUnscaledTimer,
-		CodeSettingIgnored, CodeDepthUnread, CodeLateRetries, CodeManagementUnread, CodeLimitBelowIdle,
+		CodeSettingIgnored, CodeDepthUnread, CodeLateRetries, CodeManagementUnread,
 	},
 }
 
@@ -150,7 +150,6 @@ const (
 	CodeKeyShared                 = "key-shared"
 	CodeLateCommitSkipped         = "late-commit-skipped"
 	CodeLeftBehind                = "left-behind"
-	CodeLimitBelowIdle            = "limit-below-idle"
 	CodeLiteralValues             = "literal-values"
 	CodeLoggedError               = "logged-error"
 	CodeConstraintViolations      = "constraint-violations"

@@ -124,3 +124,6 @@ func (c *countsOnly) Account(*account.Truth) account.Account {
 		NotAudited: n.Offered, Unaudited: []string{"all messages, because the run had no observers"},
 	}
 }
+
+// RetriesOfAll implements sut.MessageLog. Without a record of each message, it has only the finished ones.
+func (c *countsOnly) RetriesOfAll() map[int]int64 { return c.Counts().RetriesPerMessage }

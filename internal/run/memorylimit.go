@@ -9,6 +9,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/stack"
 	"spillway/internal/sut"
+	"spillway/internal/sys/child"
 	"spillway/internal/validate"
 )
 
@@ -28,8 +29,7 @@ type memoryLimit struct {
 	control  stack.Control
 	releases []stack.Release // one for each node, until restore
 
-	alarmAtStart bool
-	alarmAtEnd   *bool // nil if it is unknown
+	alarmAtEnd *bool // nil if it is unknown
 }
 
 // checkMemoryLimit refuses a limit for a broker whose watermark the run may not set.
@@ -67,18 +67,20 @@ func (r *run) addMemoryLimit(ctx context.Context) error {
 		m.releases = append(m.releases, release)
 	}
 
-	m.alarmAtStart, _ = stack.HasMemoryAlarm(ctx, m.control) // if that is unknown, the blocked publishers still show it
-	if m.alarmAtStart {
-		r.Logf("warning: %s", m.belowIdleWarning().Message())
+	if isRaised, _ := stack.HasMemoryAlarm(ctx, m.control); isRaised { // if that is unknown, the blocked publishers still show it
+		return sut.Errorf("topology.memory_limit of %s is below the broker's idle size of %s, so it would block publishers from the start; "+
+			"raise it, or restart the stack to free what earlier runs have left", result.BytesText(float64(bytes)), result.BytesText(m.residentBytes(ctx)))
 	}
 	return nil
 }
 
-func (m *memoryLimit) belowIdleWarning() result.Finding {
-	return result.Finding{
-		What: "topology.memory_limit of " + result.BytesText(float64(m.run.Profile.Topology.MemoryLimit)) + " is below the broker's idle size, so publishers are blocked from the start",
-		Fix:  "raise it, or restart the stack to free what earlier runs have left",
+// residentBytes returns the size of the largest node.
+func (m *memoryLimit) residentBytes(ctx context.Context) (largest float64) {
+	occupancy, _ := m.control.Occupancy(ctx) // checkMemoryLimit has read it
+	for _, node := range m.control.Addresses().ServicesOf(stack.RabbitMQ) {
+		largest = max(largest, float64(child.Resident(child.Descendants(occupancy.PIDs[node]))))
 	}
+	return largest
 }
 
 // Finish implements lifecycle.Part. It finds out whether the alarm is still raised.
@@ -116,12 +118,9 @@ func (m *memoryLimit) restore() {
 }
 
 // Report implements lifecycle.Part.
-func (m *memoryLimit) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
+func (m *memoryLimit) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
 	res.MemoryLimit = &result.MemoryLimit{
 		Bytes: m.run.Profile.Topology.MemoryLimit, BlockedAtBacklog: m.run.monitor.BacklogAtFirstBlock(), AlarmAtEnd: m.alarmAtEnd,
-	}
-	if m.alarmAtStart {
-		f.WarnOf(result.CodeLimitBelowIdle, m.belowIdleWarning())
 	}
 }
 

@@ -55,7 +55,7 @@ func (r *run) partialResult() *result.Result {
 			Offered: c.Offered, Shed: c.Shed, Confirmed: c.Confirmed - c.Repeated, Returned: c.Returned, Nacked: c.Nacked, Unknown: c.Unknown,
 			Publishes: c.Publishes, Republished: c.Republished, Delivered: c.Delivered, Redelivered: c.Redelivered, DuplicateDeliveries: c.Duplicates,
 			RetriesScheduled: c.Retried, Applied: c.Applied, Refused: c.Refused, Ignored: ignored, Parked: c.Parked, ParkedByReason: byEveryReason(c.ParkedFor),
-			NotAudited: max(0, c.Offered-c.Applied-c.Refused-ignored-c.Parked), RetriesPerMessage: byRetryCount(c.RetriesPerMessage),
+			NotAudited: max(0, c.Offered-c.Applied-c.Refused-ignored-c.Parked), RetriesPerMessage: byRetryCount(r.ledger.RetriesOfAll()),
 		},
 	}
 

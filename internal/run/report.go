@@ -85,7 +85,7 @@ func (r *run) messages() result.Messages {
 		Delivered: c.Delivered, Redelivered: c.Redelivered, DuplicateDeliveries: c.Duplicates, RetriesScheduled: c.Retried,
 		Applied: a.Applied, Refused: a.Refused, Ignored: a.Ignored, Parked: a.Parked, ParkedByReason: byEveryReason(c.ParkedFor),
 		GivenUp: &a.GivenUp, QueuedAtEnd: a.Queued, Expired: a.Expired, Settled: a.Settled, Lost: a.Lost, DuplicateEffects: a.DuplicateEffects,
-		MissingEffects: a.MissingEffects, NotAudited: a.NotAudited, Overlaps: a.Overlaps, RetriesPerMessage: byRetryCount(c.RetriesPerMessage),
+		MissingEffects: a.MissingEffects, NotAudited: a.NotAudited, Overlaps: a.Overlaps, RetriesPerMessage: byRetryCount(r.ledger.RetriesOfAll()),
 	}
 }
 

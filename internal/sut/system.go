@@ -139,6 +139,7 @@ type MessageLog interface {
 	event.LoadObserver
 	event.WorkObserver
 	Counts() ledger.Counts
+	RetriesOfAll() map[int]int64
 	View(now time.Duration) ledger.View
 	Span() int64
 	Account(t *account.Truth) account.Account

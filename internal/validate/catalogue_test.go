@@ -782,11 +782,6 @@ var catalogue = []section{
 				"Check the dead-letter route, or run for longer ([rabbitmq.md](rabbitmq.md#pitfalls)).",
 			},
 			{
-				"limit-below-idle", "warning",
-				"The broker raised its memory alarm as soon as `topology.memory_limit` was set, before the first message.",
-				"Raise the limit, or restart the stack to free what earlier runs have left.",
-			},
-			{
 				"literal-values", "warning",
 				"Captured messages in `message.body` contain a `{{value}}`, which is sent literally.",
 				"Use a `.json` file for a template, or set `message.id` to the id's field in the body.",

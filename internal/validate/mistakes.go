@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -26,8 +27,9 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 	}
 	rules := []func(*result.Result, *profile.Profile) *mistake{commitFirst, publishFirst}
 	if !p.Service.Configured() {
-		rules = append(rules, requeueLoop, sleepingHandlers, sharedRetryQueue, heldTooLong)
+		rules = append(rules, retryLoop, sleepingHandlers, sharedRetryQueue, heldTooLong)
 	}
+	adviseOnLateRetries(res, p)
 	for _, rule := range rules {
 		m := rule(res, p)
 		if m == nil {
@@ -36,10 +38,7 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 		// A mistake is an error only if it explains a failed check. If a guarantee is broken, the mistake stays a
 		// warning: no mistake explains that, and the answer would present an error as the cause.
 		m.Severity = result.ErrorIf(len(f.byWeight[broken]) == 0 && slices.ContainsFunc(res.Checks, m.explainsFailure))
-		if len(m.settings) > 0 && isValidWith(p, m.settings) {
-			m.Fix += ": --set " + strings.Join(m.settings, " --set ")
-			m.replaceAdvice(res.Bottleneck)
-		}
+		m.advise(res.Bottleneck, p)
 		if m.Severity == result.Error {
 			f.record(cause, m.Severity, m.Code, m.Finding)
 		} else {
@@ -67,16 +66,29 @@ func isValidWith(p *profile.Profile, settings []string) bool {
 	return err == nil
 }
 
-// replaceAdvice replaces the advice on a bottleneck with the mistake's fix, if a wrong retry
-// strategy may explain the bottleneck. The usual advice would be to shorten the delays.
-func (m *mistake) replaceAdvice(b *result.Bottleneck) {
-	ofRetries := m.Code == result.CodeRequeueLoop || m.Code == result.CodeHeadOfLineBlocking
-	if !ofRetries || len(b.Faults) > 0 {
-		return
-	}
-	if b.Name == result.BottleneckRetries || b.Name == result.BottleneckUnclear {
-		b.Advice = "Change the retry strategy first. Try " + strings.Join(m.settings, " ") + "."
+// advise makes the mistake's fix the advice on a bottleneck, which may be nil. The usual advice on retries would be to shorten
+// the delays, and any other was sized on a run that the mistake has distorted.
+func (m *mistake) advise(b *result.Bottleneck, p *profile.Profile) {
+	switch {
+	case len(m.settings) == 0 || !isValidWith(p, m.settings):
+	case b == nil:
+		m.Fix += ": --set " + strings.Join(m.settings, " --set ")
+	default:
+		b.Advice = result.Capitalised(m.Fix) + ". Try " + strings.Join(m.settings, " ") + "."
 		b.Set = m.settings
+	}
+}
+
+// retryLoop diagnoses retries without a delay. If a class can never succeed, its limit comes first.
+func retryLoop(res *result.Result, p *profile.Profile) *mistake {
+	return cmp.Or(endlessRetries(res, p), requeueLoop(res, p))
+}
+
+// adviseOnLateRetries gives the remedy of that warning, since no shorter delay helps a retry that the broker holds back.
+func adviseOnLateRetries(res *result.Result, p *profile.Profile) {
+	if late, found := res.Finding(result.CodeLateRetries); found && res.Bottleneck != nil {
+		m := mistake{Finding: late, settings: []string{"topology.queue_type=" + profile.QueueClassic}}
+		m.advise(res.Bottleneck, p)
 	}
 }
 

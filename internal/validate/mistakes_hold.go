@@ -15,18 +15,22 @@ func heldTooLong(res *result.Result, p *profile.Profile) *mistake {
 	longerThan := "longer than " + name + " of " + result.DurationText(limit.Seconds())
 	m := &mistake{
 		Finding:  result.Finding{Code: result.CodeConsumerTimeout},
-		explains: []string{"expect.queued", "latency_seconds.sojourn", "oldest_age_seconds", "messages.", result.CheckParking},
+		explains: []string{"expect.queued", "latency_seconds.sojourn", "oldest_age_seconds", "messages.", "classes.", result.CheckParking},
 	}
 
 	if p.Broker == profile.BrokerKafka {
 		m.What = result.Plural(int(res.Signals.ConsumerCancels), "round") + " took " + longerThan
 		m.Why = "the worker then leaves its group without a commit, and the round is repeated"
-		m.Fix = "lower " + profile.PollSizeKey + ", or raise the interval"
-		return m
+	} else {
+		m.What = result.CountText(res.Messages.Redelivered) + " deliveries were repeated"
+		m.Why = "messages stayed in a worker for " + longerThan
 	}
 
-	m.What = result.CountText(res.Messages.Redelivered) + " deliveries were repeated"
-	m.Why = "messages probably stayed in a worker for " + longerThan
-	m.Fix = "lower " + p.Workers.PrefetchKey() + ", raise workers.heartbeat, or extend the visibility with sqs.fixed_visibility=false"
+	m.Fix = "let each worker take fewer messages at once"
+	if call := res.CallBeyondHoldLimit(p); call > 0 {
+		m.Why += "; one call alone takes " + result.DurationText(call.Seconds())
+		m.Fix = "give a call more time before the broker takes it back"
+		m.settings = []string{p.SetForLongCall(call)}
+	}
 	return m
 }

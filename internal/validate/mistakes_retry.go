@@ -13,9 +13,6 @@ import (
 )
 
 const (
-	// loopRetries is the number of immediate retries that make a loop even if the message succeeds in
-	// the end. The diagnosis of a user's service has the same limit.
-	loopRetries = 10
 	// minLoopMessages is the margin over chance. If random failures explain n messages with many retries, a loop needs
 	// 2n + minLoopMessages of them.
 	minLoopMessages = 3
@@ -32,42 +29,47 @@ const (
 // requeueLoop diagnoses retries without a delay during a failure that lasts. Attempts that fail at random
 // are no evidence, since as many of them would fail after a delay.
 func requeueLoop(res *result.Result, p *profile.Profile) *mistake {
-	if !retriesAtOnce(&p.Topology) {
+	if !p.Topology.RetriesAtOnce() {
 		return nil
 	}
 	m := &mistake{explains: []string{"retry_storm.amplification", "messages.redelivered"}}
 	parked := parkedByLoop(res, p)
-	looped := loopedMessages(res, p, loopRetries)
+	looped := loopedMessages(res, p, result.LoopRetries)
 	switch {
 	case parked > 0:
 		m.What = "a requeue loop parked " + result.Plural(int(parked), "valid message")
 		m.Why = "a failed message returned without a delay, so it used up its deliveries before the failure ended"
 		m.explains = append(m.explains, "expect.parked", result.CheckParking, "messages.parked", "rates.parked")
 	case looped > 0:
-		m.What = fmt.Sprintf("a requeue loop retried %s at least %d times", result.Plural(int(looped), "message"), loopRetries)
+		m.What = fmt.Sprintf("a requeue loop retried %s at least %d times", result.Plural(int(looped), "message"), result.LoopRetries)
 		m.Why = "a failed message returned without a delay for as long as the failure lasted"
 	default:
 		return nil
 	}
 	m.Code = result.CodeRequeueLoop
 	m.Fix = "retry after a delay"
-	m.settings = slices.Concat(retryTiers(p), attemptsToOutlast(res, p))
+	m.settings = slices.Concat(p.SetsForTiers(), attemptsToOutlast(res, p))
 	return m
 }
 
-// retriesAtOnce reports whether a failed message returns without a delay, as it may even with the delayed retry of
-// RabbitMQ 4.3.
-func retriesAtOnce(t *profile.Topology) bool {
-	if t.Strategy != profile.StrategyDelayedRetry {
-		return t.Strategy == profile.StrategyRequeue
+// endlessRetries diagnoses a class that can never succeed, and returns at once. A delay would only slow its loop down.
+func endlessRetries(res *result.Result, p *profile.Profile) *mistake {
+	class := res.LoopingClass(p)
+	if class == "" {
+		return nil
 	}
-	// Unless its type is "all", the delayed retry skips one of the two ways in which a worker can return a message.
-	undelayedByType := map[string]string{"failed": profile.ReturnByNack, "returned": profile.ReturnByReject}
-	return t.ReturnBy == undelayedByType[t.DelayedRetryType]
+
+	m := &res.Classes[class].Messages
+	return &mistake{Finding: result.Finding{
+		Code: result.CodeRequeueLoop,
+		What: fmt.Sprintf("a requeue loop retried %s of %s %s times", result.Plural(int(*m.Offered), "message"), class, result.CountText(*m.RetriesScheduled)),
+		Why:  "they can never succeed, and return without a delay, so they take the prefetch and the handlers from the others",
+		Fix:  "park them after a few attempts",
+	}, settings: []string{profile.SetForFewAttempts}, explains: []string{"expect.queued", "retry_storm.", "messages.", "latency_seconds.sojourn", "oldest_age_seconds", "classes."}}
 }
 
 // parkedByLoop returns the number of messages that were parked after their last immediate retry. A low limit ends a
-// loop before loopRetries: if retry.attempts is 4 and has parked messages, 3 retries already count as a loop.
+// loop before result.LoopRetries: if retry.attempts is 4 and has parked messages, 3 retries already count as a loop.
 func parkedByLoop(res *result.Result, p *profile.Profile) int64 {
 	var parked int64
 	retriesAllowed := map[retry.Reason]int{
@@ -75,7 +77,7 @@ func parkedByLoop(res *result.Result, p *profile.Profile) int64 {
 		retry.AttemptsExhausted: p.Retry.Attempts - 1,
 		retry.UnknownExhausted:  p.Retry.UnknownAttempts - 1, // the limit for errors of an unknown class
 	}
-	loopLength := loopRetries
+	loopLength := result.LoopRetries
 	for reason, allowed := range retriesAllowed {
 		if n := res.Messages.ParkedByReason[string(reason)]; n > 0 && allowed > 0 {
 			parked += n
@@ -102,31 +104,27 @@ func loopedMessages(res *result.Result, p *profile.Profile, retries int) (looped
 			looped += messages
 		}
 	}
-	fail := p.WorstFail()
+	var byChance float64
 	remote := p.Effect.Service
-	// An attempt succeeds if neither the handler nor its call fails. A message needs that many failures in a row.
-	success := (1 - fail.Transient - fail.Unknown) * (1 - remote.Busy - remote.Down - remote.Unclear)
-	byChance := float64(res.Messages.Offered) * math.Pow(1-success, float64(retries))
+	for i, w := range p.WorkersByClass() {
+		// An attempt succeeds if neither the handler nor its call fails. A message needs that many failures in a row.
+		success := (1 - w.Fail.Transient - w.Fail.Unknown) * (1 - remote.Busy - remote.Down - remote.Unclear)
+		byChance += float64(offeredOfClass(res, p, i)) * math.Pow(1-success, float64(retries))
+	}
 	if float64(looped) < minLoopMessages+2*byChance {
 		return 0
 	}
 	return looped
 }
 
-// retryTiers returns the settings that make retries wait in one queue per delay. They also reset the settings that
-// only fit another strategy.
-func retryTiers(p *profile.Profile) []string {
-	sets := []string{"topology.strategy=" + profile.StrategyTTLTiers}
-	if p.Topology.ReturnBy == profile.ReturnByNack {
-		sets = append(sets, "topology.return_by="+profile.ReturnByReject)
+// offeredOfClass returns the messages of an item of WorkersByClass, or all if that is unknown.
+func offeredOfClass(res *result.Result, p *profile.Profile, i int) int64 {
+	if len(p.Load.Classes) > 0 {
+		if c := res.Classes[p.Load.Classes[i].Name]; c != nil && c.Messages.Offered != nil {
+			return *c.Messages.Offered
+		}
 	}
-	if p.Topology.DelayedRetryType != "all" {
-		sets = append(sets, "topology.delayed_retry_type=all")
-	}
-	if p.Kafka.Group == profile.GroupShare {
-		sets = append(sets, "kafka.group="+profile.GroupConsumer)
-	}
-	return sets
+	return res.Messages.Offered
 }
 
 // attemptsToOutlast returns the settings, if any, with which the profile's delays outlast the longest fault.
@@ -178,7 +176,7 @@ func sleepingHandlers(res *result.Result, p *profile.Profile) *mistake {
 		What: "messages waited " + result.DurationText(wait) + " on average behind sleeping handlers",
 		Why:  "a handler that sleeps before a retry takes no other message, and the handlers spent " + result.PercentText(busy*failing) + " of their time on retries",
 		Fix:  "let retries wait in the broker",
-	}, settings: retryTiers(p), explains: []string{"latency_seconds.sojourn", "oldest_age_seconds", "expect.queued"}}
+	}, settings: p.SetsForTiers(), explains: []string{"latency_seconds.sojourn", "oldest_age_seconds", "expect.queued"}}
 }
 
 // outageSeconds returns for how long the faults may stop all messages, whatever the retry strategy.
@@ -212,7 +210,7 @@ func sharedRetryQueue(res *result.Result, p *profile.Profile) *mistake {
 		Why: fmt.Sprintf("only the head of a queue expires, so delays of %s waited behind those of %s in the shared retry queue",
 			result.DurationText(shortest), result.DurationText(longest)),
 		Fix: "give each delay its own queue",
-	}, settings: retryTiers(p), explains: []string{"latency_seconds.delay_error"}}
+	}, settings: p.SetsForTiers(), explains: []string{"latency_seconds.delay_error"}}
 }
 
 // lateBeforeWorkQueue reports whether late retries must have waited in their retry queue. Their delay error also

@@ -68,15 +68,14 @@ func concluded(t *testing.T, name, settings string, change func(*result.Result))
 
 func TestMistakes_leadTheAnswer(t *testing.T) {
 	t.Parallel()
-	const tiers = ": --set topology.strategy=ttl-tiers"
 	for name, want := range map[string]struct {
-		what, fix string
-		problems  int
+		what, fix, set string
+		problems       int
 	}{
-		"dual-write":       {"30 orders have no event", "write the event to an outbox in the transaction of the order: --set publish.mode=outbox", 1},
-		"requeue-loop":     {"a requeue loop parked 140 valid messages", "retry after a delay" + tiers, 1},
-		"sleep-in-handler": {"messages waited 3.80 s on average behind sleeping handlers", "let retries wait in the broker" + tiers, 2},
-		"message-ttl":      {"per-message TTL made retries 2.50 s late (p90)", "give each delay its own queue" + tiers, 2},
+		"dual-write":       {"30 orders have no event", "write the event to an outbox in the transaction of the order", "publish.mode=outbox", 1},
+		"requeue-loop":     {"a requeue loop parked 140 valid messages", "retry after a delay", "topology.strategy=ttl-tiers", 1},
+		"sleep-in-handler": {"messages waited 3.80 s on average behind sleeping handlers", "let retries wait in the broker", "topology.strategy=ttl-tiers", 2},
+		"message-ttl":      {"per-message TTL made retries 2.50 s late (p90)", "give each delay its own queue", "topology.strategy=ttl-tiers", 2},
 	} {
 		res := concluded(t, name, "", nil)
 		dir := t.TempDir()
@@ -89,7 +88,7 @@ func TestMistakes_leadTheAnswer(t *testing.T) {
 		if !slices.Equal(describe.Problems(stored), problems) {
 			t.Errorf("%s: the stored result has %q", name, describe.Problems(stored))
 		}
-		if replaced := slices.Equal(res.Bottleneck.Set, []string{"topology.strategy=ttl-tiers"}); replaced != strings.HasSuffix(want.fix, tiers) {
+		if !slices.Equal(res.Bottleneck.Set, []string{want.set}) {
 			t.Errorf("%s: the bottleneck advises %q", name, res.Bottleneck.Set)
 		}
 	}
@@ -133,10 +132,10 @@ func TestMistakes_needTheirHarm(t *testing.T) {
 		"a single attempt":            {"requeue-loop", "retry.attempts=1", exhausted("attempts-exhausted"), "", ""},
 		"the broker delays":           {"requeue-loop", "topology.strategy=delayed-retry", nil, "", ""},
 		"the broker delays no nack": {"requeue-loop", "topology.strategy=delayed-retry topology.delayed_retry_type=failed topology.return_by=nack", nil,
-			result.Error, "=ttl-tiers --set topology.return_by=reject --set topology.delayed_retry_type=all"},
+			result.Error, "=ttl-tiers topology.return_by=reject topology.delayed_retry_type=all"},
 		"delays that end before the fault": {"requeue-loop", "topology.tiers=[200ms] topology.jitter=false", exhausted("unknown-exhausted"),
-			result.Error, "=ttl-tiers --set retry.attempts=20 --set retry.unknown_attempts=20"},
-		"a share group": {"requeue-loop", "broker=kafka kafka.group=share", nil, result.Error, "=ttl-tiers --set kafka.group=consumer"},
+			result.Error, "=ttl-tiers retry.attempts=20 retry.unknown_attempts=20"},
+		"a share group": {"requeue-loop", "broker=kafka kafka.group=share", nil, result.Error, "=ttl-tiers kafka.group=consumer"},
 
 		"sleeps with idle handlers": {"sleep-in-handler", "", func(r *result.Result) { r.Utilization.Handlers = result.Number(0.6) }, "", ""},
 		"handlers full of work":     {"sleep-in-handler", "", func(r *result.Result) { r.Utilization.Retries = result.Number(0.2) }, "", ""},
@@ -155,7 +154,7 @@ func TestMistakes_needTheirHarm(t *testing.T) {
 		if all := resulttest.Diagnoses(res); len(all) > 0 {
 			got = all[0]
 		}
-		if got.Severity != row.severity || !strings.Contains(got.Message(), row.want) {
+		if got.Severity != row.severity || !strings.Contains(got.Message()+res.Bottleneck.Advice, row.want) {
 			t.Errorf("%s: %s %q, want %s %q", name, got.Severity, got.Message(), row.severity, row.want)
 		}
 		if first := slices.IndexFunc(res.Findings, func(f result.Finding) bool { return f.Severity == result.Warning }); got.Severity == result.Warning && res.Findings[first] != got {
@@ -185,7 +184,7 @@ func TestMistakes_requeueLoopCountsEachMessageOnce(t *testing.T) {
 func TestMistakes_requeueLoopNeedsNoHigherLimit(t *testing.T) {
 	t.Parallel()
 	res := concluded(t, "requeue-loop", "expect.parked=any", nil)
-	if fix := describe.ParkedProblem(res).Fix; res.Verdict != result.Pass || fix != "retry after a delay: --set topology.strategy=ttl-tiers" {
+	if fix := describe.ParkedProblem(res).Fix; res.Verdict != result.Pass || fix != "retry after a delay" {
 		t.Errorf("%s, with the fix %q", res.Verdict, fix)
 	}
 	if text := describe.Parked(res); !strings.HasSuffix(text, "before retry.attempts 10") {
@@ -193,5 +192,65 @@ func TestMistakes_requeueLoopNeedsNoHigherLimit(t *testing.T) {
 	}
 	if loops := concluded(t, "requeue-loop", "", nil).Checks.Named(result.CheckLoops); loops.Status != result.CheckFail {
 		t.Errorf("the check of loops is %s", loops.Status)
+	}
+}
+
+func TestMistakes_judgeFailuresByClass(t *testing.T) {
+	t.Parallel()
+	const classes = `load.classes=[{"name":"good","share":49},{"name":"poison","fail":{"transient":1}}] topology.delivery_limit=-1 `
+	withPoison := func(retries int64) func(*result.Result) {
+		return func(r *result.Result) {
+			r.Classes = map[string]*result.Class{
+				"good":   {Messages: result.ClassMessages{Offered: new(int64(588))}},
+				"poison": {Messages: result.ClassMessages{Offered: new(int64(12)), RetriesScheduled: new(12 * retries), Parked: new(int64(12))}},
+			}
+		}
+	}
+
+	endless := concluded(t, "requeue-loop", classes+"retry.attempts=1000", withPoison(200))
+	if loop, _ := endless.Finding(result.CodeRequeueLoop); !strings.Contains(loop.What, "12 messages of poison") || !slices.Equal(endless.Bottleneck.Set, []string{"retry.attempts=4"}) {
+		t.Errorf("%q is mended by %q", loop.What, endless.Bottleneck.Set)
+	}
+
+	inOutage := concluded(t, "requeue-loop", classes+"retry.attempts=10", func(r *result.Result) {
+		withPoison(9)(r)
+		r.Messages.ParkedByReason = map[string]int64{"attempts-exhausted": 140}
+	})
+	if loop, _ := inOutage.Finding(result.CodeRequeueLoop); !strings.Contains(loop.What, "parked 140") {
+		t.Errorf("a class that always fails hides the loop of the others: %q", loop.What)
+	}
+
+	limited := concluded(t, "requeue-loop", classes+"retry.attempts=4", func(r *result.Result) {
+		withPoison(3)(r)
+		r.Messages = result.Messages{Offered: 600, Confirmed: 600, Applied: 588, Parked: 12, ParkedValid: new(int64(12))}
+		r.Messages.ParkedByReason = map[string]int64{"attempts-exhausted": 12}
+		r.Messages.RetriesPerMessage = map[string]int64{"0": 588, "3": 12}
+	})
+	if fix := describe.ParkedProblem(limited).Fix; limited.HasKnownMistake() || fix != "no retry helps poison, whose calls always fail" {
+		t.Errorf("with a limit: %+v, and the fix %q", limited.Findings, fix)
+	}
+}
+
+func TestMistakes_consumerTimeoutIsMendedWhereTheTimeWent(t *testing.T) {
+	t.Parallel()
+	const timeout = "faults=[] topology.strategy=ttl-tiers topology.consumer_timeout=5s "
+	for name, row := range map[string]struct {
+		settings  string
+		oldest    float64
+		fix, sets string
+	}{
+		"in a buffer":    {timeout, 16, "take fewer messages", ""},
+		"in one call":    {timeout + "workers.service.mean=6s workers.handler_timeout=1m", 16, "more time", "topology.consumer_timeout=13s"},
+		"none was older": {timeout, 4, "", ""},
+	} {
+		res := concluded(t, "requeue-loop", row.settings, func(r *result.Result) {
+			r.Messages = result.Messages{Offered: 600, Confirmed: 600, Applied: 600, Redelivered: 400, ParkedValid: new(int64(0))}
+			r.Signals.ConsumerCancels = 5
+			r.OldestAge.Unsettled = &result.Age{Max: row.oldest}
+		})
+		f, found := res.Finding(result.CodeConsumerTimeout)
+		if found != (row.fix != "") || !strings.Contains(f.Fix, row.fix) || strings.Join(res.Bottleneck.Set, " ") != row.sets {
+			t.Errorf("%s: %q, with %q", name, f.Fix, res.Bottleneck.Set)
+		}
 	}
 }

@@ -26,7 +26,7 @@ const (
 	drawnAdviceProfiles = 30
 	drawnAdviceOthers   = 4    // further profiles, on each other broker
 	drawnAdviceDraws    = 1500 // only about one in twelve has such a threshold
-	minAdvicePassShare  = 26.0 / drawnAdviceProfiles
+	minAdvicePassShare  = 38.0 / 40
 
 	// A threshold is at least this factor, and drawnSeconds, away from both predictions, which exceeds their error.
 	thresholdMargin = 2
@@ -55,6 +55,7 @@ type adviceTrial struct {
 	setting       setting
 	advice        []string
 	before, after *result.Result // after is nil without advice
+	again         *result.Result // with the advice of after too; nil unless that passed, and had any
 	halved        *result.Result // the advised run with fewer than half of its handlers; nil unless the advice added some, and passed
 }
 
@@ -111,8 +112,12 @@ func (d *drawnAdvice) measure(ctx context.Context, dir, broker string, i int) (t
 		return trial, err
 	}
 
-	trial.setting = draws.missing[i]
-	dir = filepath.Join(dir, trial.setting.name)
+	return followAdvice(ctx, filepath.Join(dir, draws.missing[i].name), draws.missing[i])
+}
+
+// followAdvice runs a setting, and then its advice. If that run passes, its own advice must not make it fail.
+func followAdvice(ctx context.Context, dir string, s setting) (trial adviceTrial, err error) {
+	trial.setting = s
 	if trial.before, err = runSetting(ctx, dir, trial.setting); err != nil {
 		return trial, err
 	}
@@ -123,9 +128,16 @@ func (d *drawnAdvice) measure(ctx context.Context, dir, broker string, i int) (t
 			return trial, err
 		}
 	}
-	if trial.passes() {
-		err = trial.runHalved(ctx, dir+"-halved")
+	if !trial.passes() {
+		return trial, nil
 	}
+
+	if further := describe.BottleneckToMend(trial.after).Set; len(further) > 0 {
+		if trial.again, err = runSetting(ctx, dir+"-again", s.followedBy(slices.Concat(trial.advice, further))); err != nil {
+			return trial, err
+		}
+	}
+	err = trial.runHalved(ctx, dir+"-halved")
 	return trial, err
 }
 
@@ -288,7 +300,7 @@ func thresholdsBetween(present, ample map[string]model.Measure) []string {
 	return nil
 }
 
-// breaksThreshold reports whether the advised run misses a threshold that the first one met.
+// breaksThreshold reports whether the advised run misses a threshold that the first one met, or its own advice makes it fail.
 func (t *adviceTrial) breaksThreshold() bool {
 	if t.after == nil {
 		return false
@@ -298,7 +310,7 @@ func (t *adviceTrial) breaksThreshold() bool {
 			return true
 		}
 	}
-	return false
+	return t.again != nil && t.again.Verdict == result.Fail
 }
 
 // passes reports whether a first run that failed is followed by one that passes.
@@ -308,10 +320,15 @@ func (t *adviceTrial) passes() bool {
 
 func (t *adviceTrial) cells() []string {
 	outcome := func(r *result.Result) string {
-		if r == nil || r.Thresholds[0].Observed == nil {
+		if r == nil {
 			return "-"
 		}
-		return result.DurationText(*r.Thresholds[0].Observed) + ", " + string(r.Verdict)
+		first := r.Thresholds[0]
+		threshold, err := profile.ParseThreshold(first.Expression)
+		if err != nil || first.Observed == nil {
+			return string(r.Verdict)
+		}
+		return result.ValueText(threshold.Path, *first.Observed) + ", " + string(r.Verdict)
 	}
 
 	advice := "none"
@@ -323,13 +340,13 @@ func (t *adviceTrial) cells() []string {
 	}
 	return []string{
 		t.setting.name + ": " + t.setting.description, "`" + t.before.Thresholds[0].Expression + "`",
-		t.before.Bottleneck.Label(), advice, outcome(t.before), outcome(t.after), outcome(t.halved),
+		t.before.Bottleneck.Label(), advice, outcome(t.before), outcome(t.after), outcome(t.again), outcome(t.halved),
 	}
 }
 
 // details returns a table with a row for each trial.
 func (d *drawnAdvice) details() string {
-	rows := [][]string{{"profile", "threshold", "named", "advice", "before", "after", "below half the handlers"}}
+	rows := [][]string{{"profile", "threshold", "named", "advice", "before", "after", "after its advice", "below half the handlers"}}
 	for _, t := range d.trials {
 		rows = append(rows, t.cells())
 	}
@@ -356,6 +373,6 @@ func (d *drawnAdvice) summary(leftOut int) string {
 
 	return fmt.Sprintf(
 		"Random profiles that pass after one `Next`: %d of %d. Miss a threshold that they had met: %d. Pass with fewer than half of the advised handlers: %d.\n"+
-			evidence.TargetLine+"26 in 30 pass: %s; none misses another: %s; at most twice the fewest handlers: %s.\n",
+			evidence.TargetLine+"38 in 40 pass: %s; none misses another: %s; at most twice the fewest handlers: %s.\n",
 		passed, failed, broken, oversized, gradeShare(passed, failed, leftOut, minAdvicePassShare), grade(broken == 0), grade(oversized == 0))
 }

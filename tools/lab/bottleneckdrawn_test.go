@@ -109,6 +109,7 @@ func TestDrawnAdviceTable(t *testing.T) {
 		"the advice helps":  {adviceTrial{before: run(false, true), after: run(true, true)}, "1 of 1. Miss a threshold that they had met: 0.", 0},
 		"no advice":         {adviceTrial{before: run(false, true)}, "0 of 1. Miss a threshold that they had met: 0.", 1},
 		"the advice harms":  {adviceTrial{before: run(false, true), after: run(true, false)}, "0 of 1. Miss a threshold that they had met: 1.", 2},
+		"its advice harms":  {adviceTrial{before: run(false, true), after: run(true, true), again: run(true, false)}, "they had met: 1.", 1},
 		"too many handlers": {adviceTrial{before: run(false, true), after: run(true, true), halved: run(true, true)}, "advised handlers: 1.", 1},
 		"nothing to mend":   {adviceTrial{before: run(true, true), after: run(true, true)}, "0 of 0.", 1},
 	} {

@@ -131,7 +131,7 @@ func bottleneckSteps(dir string, seed uint64) (all []bottleneckStep) {
 			return bottleneckRuns{services: []serviceRuns{measured}}, err
 		}})
 	}
-	return append(all, (&drawnAdvice{seed: seed}).steps(dir)...)
+	return slices.Concat(all, (&drawnAdvice{seed: seed}).steps(dir), mistakeSteps(dir, seed))
 }
 
 func (pr *caseRuns) measure(ctx context.Context, dir string, p injectedBottleneck) error {

@@ -28,8 +28,6 @@ func Give(ctx context.Context, run model.Run, simulate Simulator) {
 	switch {
 	case err != nil:
 		found = notSimulated("the simulation was interrupted")
-	case found != nil && res.HasKnownMistake():
-		found = notSimulated("the fix of the known mistake comes first")
 	case found != nil && isAtLimitOfClass(res):
 		found = notSimulated("more workers would only raise a class's rate beyond its present limit")
 	}

@@ -28,7 +28,6 @@ func TestGive_keepsTheRulesAndTheVerdict(t *testing.T) {
 	defer interrupt()
 	for why, tt := range map[string]struct {
 		isInterrupted bool
-		findings      []result.Finding
 		simulate      advice.Simulator
 	}{
 		"a bug in spillway (no queue)": {simulate: func(run model.Run) *result.Advice {
@@ -40,14 +39,12 @@ func TestGive_keepsTheRulesAndTheVerdict(t *testing.T) {
 			<-t.Context().Done()
 			return nil
 		}},
-		"known mistake": {findings: []result.Finding{{Code: result.CodeRequeueLoop}}, simulate: useThreeWorkers},
 	} {
 		ctx := t.Context()
 		if tt.isInterrupted {
 			ctx = interrupted
 		}
 		r := failedRun()
-		r.Findings = tt.findings
 
 		advice.Give(ctx, model.Run{Result: r}, tt.simulate)
 

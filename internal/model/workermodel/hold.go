@@ -57,12 +57,16 @@ func LongestUnacked(m *Model, limit float64) float64 {
 	if waiting+workers.HandlerTimeout.Seconds() < limit {
 		return 0
 	}
+	return waiting + LongestCall(m).Seconds()
+}
 
+// LongestCall returns the time of a slow call, or 0 if the handler times are invalid, which a simulation reports.
+func LongestCall(m *Model) time.Duration {
 	times, err := handlerTimes(m)
 	if err != nil {
-		return 0 // the simulation reports the error
+		return 0
 	}
-	return waiting + min(slices.Max(times), workers.HandlerTimeout).Seconds()
+	return min(slices.Max(times), m.Profile.Workers.HandlerTimeout)
 }
 
 // missedByOverdue returns a miss for what the formula does not see, such as an open breaker or a handler that sleeps.

@@ -22,6 +22,10 @@ func (s *System) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 		Offered: o.Offered, Applied: o.Applied, Refused: o.Refused, Parked: o.TotalParked(), Delivered: o.Deliveries,
 		RetriesScheduled: o.Retries, QueuedAtEnd: o.Left, ParkedByReason: parkedByReason(o),
 	}
+	r.Messages.Redelivered = o.Overdue // without those of a lost connection, so no threshold may use it
+	if !p.Topology.RetriesByCopy() && p.Topology.Strategy != profile.StrategySleep {
+		r.Messages.Redelivered += o.Retries
+	}
 
 	loadEnd := p.Load.Warmup + p.Load.Duration
 	r.Rates.Offered = perSecond(o, p.Load.Warmup, loadEnd, func(x *sim.Step) int64 { return x.Arrived })

@@ -84,6 +84,15 @@ func (l *Ledger) Counts() Counts {
 	return out
 }
 
+// RetriesOfAll is Counts.RetriesPerMessage with the unfinished messages, each at its retries so far. It reads every open page.
+func (l *Ledger) RetriesOfAll() map[int]int64 {
+	messages := l.counts.histogram()
+	for _, p := range l.table() {
+		p.addUnfinishedRetries(messages)
+	}
+	return messages
+}
+
 func (c *counters) histogram() map[int]int64 {
 	out := map[int]int64{}
 	for i := range c.retries {

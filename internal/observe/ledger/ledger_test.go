@@ -290,6 +290,14 @@ func TestCounts_retriesPerMessage(t *testing.T) {
 	if got[0] != 1 || got[2] != 2 || got[64] != 1 || len(got) != 3 {
 		t.Fatalf("retries per message %v, want 0:1 2:2 64:1", got)
 	}
+
+	const looping, undelivered = 4, 5
+	b.confirmed(looping, 0)
+	b.confirmed(undelivered, 0)
+	b.deliver(looping, 13, ms)
+	if got := b.RetriesOfAll(); got[0] != 1 || got[12] != 1 || len(got) != 4 {
+		t.Errorf("with the unfinished messages: %v, want 12:1 as well", got)
+	}
 }
 
 func TestLedger_foreignEvents(t *testing.T) {

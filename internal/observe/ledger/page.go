@@ -307,3 +307,21 @@ func (s *pageSummary) merge(o pageSummary) {
 		t.oldest = min(t.oldest, other.oldest)
 	}
 }
+
+// addUnfinishedRetries adds the messages that were delivered and have no result to a histogram of retries.
+func (p *page) addUnfinishedRetries(messages map[int]int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	add := func(r *record) {
+		if r.has(delivered) && r.place != finished && !r.has(retriesCounted) {
+			messages[min(max(int(r.attempt), 1)-1, maxRetriesCounted)]++
+		}
+	}
+
+	for i := range p.records {
+		add(&p.records[i])
+	}
+	for _, r := range p.reopened {
+		add(r)
+	}
+}

@@ -39,11 +39,24 @@ func ParkedProblem(r *result.Result) result.Problem {
 	if improvesParking(r.SimulatedChange()) { // the advice has the fix
 		fixes = nil
 	}
+	if hopeless := p.HopelessClasses(); parkedOf(r, hopeless) >= valid && !p.Service.Configured() {
+		fixes = []string{"no retry helps " + strings.Join(hopeless, " and ") + ", whose calls always fail"}
+	}
 	why := strings.Join(whys, ", ")
 	if moved := r.UnparkedByRedrive(); moved > 0 {
 		why += "; the redrive took " + result.CountText(moved) + " of them out of parking"
 	}
 	return result.Problem{What: result.Were(valid, "valid message") + " parked", Why: why, Fix: result.Joined("; ", slices.Compact(fixes)...)}
+}
+
+// parkedOf returns the parked messages of some classes.
+func parkedOf(r *result.Result, classes []string) (parked int64) {
+	for _, name := range classes {
+		if c := r.Classes[name]; c != nil {
+			parked += result.OrZero(c.Messages.Parked)
+		}
+	}
+	return parked
 }
 
 // Parked gives the cause and the fix of ParkedProblem, and the number in production. It omits what the first problem says.
@@ -161,6 +174,8 @@ func lastingFailureFix(r *result.Result, p *profile.Profile) string {
 	switch {
 	case len(p.Faults) > 0: // more attempts can outlast a fault
 		return ""
+	case mostTimedOut && r.Utilization != nil && result.OrZero(r.Utilization.PoolWait) > 0.5:
+		return "most failures were timeouts in the wait for a database connection, so enlarge the pool, or use fewer handlers"
 	case mostTimedOut:
 		return "most failures were timeouts, so make an attempt faster than workers.handler_timeout of " + result.DurationText(w.HandlerTimeout.Seconds())
 	case retriesPoison && fail.Transient == 0:

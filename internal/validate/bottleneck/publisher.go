@@ -1,6 +1,7 @@
 package bottleneck
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -26,7 +27,29 @@ func brokerAlarm(r *run) *finding {
 	if r.profile.Broker != profile.BrokerRabbitMQ {
 		f.advice.text = "No client setting helps. Raise the broker's quota or resource limit."
 	}
+	if r.profile.Topology.MemoryLimit > 0 {
+		f.advice = advice{text: "Give the broker the memory that the backlog needs, or add workers that prevent the backlog."}
+		f.advice.addSetting("topology.memory_limit", fmt.Sprintf("%.0fMB", 10*math.Ceil(r.neededMemory()/10e6)))
+	}
 	return f
+}
+
+// neededMemory returns a limit, in bytes, that the run would not reach. Beside its backlog, a broker keeps recent messages
+// that are finished: in the write-ahead log of a quorum queue, or until its garbage is collected.
+func (r *run) neededMemory() float64 {
+	const (
+		recentBytes = 512 << 20 // the size of that log
+		reserve     = 1.5
+	)
+	m := &r.result.Messages
+	_, body := r.profile.Load.LargestBody()
+	initial := float64(r.profile.Load.TotalBacklog())
+	backlog := initial + max(0, orZero(r.result.Rates.Offered)-orZero(r.result.Rates.Applied))*r.profile.Load.Duration.Seconds()
+	held := min(float64(m.Offered)*float64(body), backlog*float64(body)+recentBytes)
+
+	limit := float64(r.profile.Topology.MemoryLimit)
+	idle := cmp.Or(orZero(r.util.BrokerResidentStartBytes), limit)
+	return max(idle+reserve*held, reserve*limit)
 }
 
 // brokerFlow applies if the broker throttled the publishers with flow control.

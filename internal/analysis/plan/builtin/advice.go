@@ -22,8 +22,8 @@ import (
 func Advise(run model.Run) *result.Advice {
 	r := run.Result
 	objectives, missed, unpredicted := objectivesOf(run)
-	hasMissed := len(missed)+len(unpredicted) > 0 || model.Exhausted(r) > 0
-	hasLimit := describe.BottleneckToMend(r).Identified() || r.HasFinding(result.CodeConsumerTimeout)
+	hasMissed := len(missed)+len(unpredicted) > 0 || ranOutOfRetries(r)
+	hasLimit := describe.BottleneckToMend(r).Identified() || r.HasFinding(result.CodeConsumerTimeout) || r.LoopingClass(run.Profile) != ""
 	hasProblem := hasMissed || hasLimit
 	if !r.Measured() || r.BrokeGuarantee() || !hasProblem {
 		return nil
@@ -53,7 +53,7 @@ func objectivesOf(run model.Run) (objectives []profile.Threshold, missed, unpred
 
 		switch {
 		case !outcome.IsMissed():
-		case isPredicted:
+		case isPredicted, err == nil && t.Path == redeliveredPath && r.HasFinding(result.CodeConsumerTimeout):
 			missed = append(missed, t.Path)
 		default:
 			unpredicted = append(unpredicted, outcome.Expression)
@@ -66,25 +66,38 @@ func objectivesOf(run model.Run) (objectives []profile.Threshold, missed, unpred
 	return objectives, missed, unpredicted
 }
 
-const queuedPath = "messages.queued_at_end"
+const (
+	queuedPath      = "messages.queued_at_end"
+	redeliveredPath = "messages.redelivered"
+)
+
+// ranOutOfRetries reports whether messages were parked for that reason, which in a loop may be the broker's delivery limit.
+func ranOutOfRetries(r *result.Result) bool {
+	return model.Exhausted(r) > 0 || (r.Messages.Parked > 0 && r.HasFinding(result.CodeRequeueLoop))
+}
 
 // figuresInQuestion returns the paths of the figures that the advice is to improve.
 func figuresInQuestion(r *result.Result, missed []string) []string {
 	paths := slices.Clone(missed)
-	if model.Exhausted(r) > 0 && !slices.Contains(paths, model.ParkedPath) {
-		paths = append(paths, model.ParkedPath)
+	add := func(applies bool, path string) {
+		if applies && !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
 	}
 
-	switch {
-	case len(paths) > 0:
-		return paths
-	case r.Messages.QueuedAtEnd > 0 && r.HasFinding(result.CodeConsumerTimeout): // its latencies are those of a few messages
-		return []string{queuedPath}
-	case r.Backlog != nil:
-		return []string{model.DrainPath}
-	default:
-		return []string{model.P99Path}
-	}
+	add(ranOutOfRetries(r), model.ParkedPath)
+	add(r.HasFinding(result.CodeConsumerTimeout), redeliveredPath)
+	add(r.Messages.QueuedAtEnd > 0 && r.HasFinding(result.CodeConsumerTimeout, result.CodeRequeueLoop), queuedPath)
+	add(len(paths) == 0 && r.Backlog != nil, model.DrainPath)
+	add(len(paths) == 0, model.P99Path)
+	return paths
+}
+
+// isComparable reports whether a simulation must reproduce a figure of the run. The latencies of a run that got stuck are
+// those of a few messages, and the search knows only whether a timeout strikes, not how much the broker then repeats.
+func isComparable(path string, paths []string) bool {
+	isOfFewMessages := slices.Contains(paths, queuedPath) && strings.Contains(path, "latency_seconds.")
+	return path != redeliveredPath && !isOfFewMessages
 }
 
 var (
@@ -100,11 +113,13 @@ func addChanges(advice *result.Advice, run model.Run, objectives []profile.Thres
 		return err
 	}
 
-	changes, err := findChanges(q)
+	fix := fixOfMistake(run)
+	changes, err := findChanges(q, fix)
 	foundNothing := len(changes) == 0 && err == nil
-	if foundNothing && len(run.Result.Thresholds) > 0 && model.Exhausted(run.Result) > 0 {
+	if (foundNothing && len(run.Result.Thresholds) > 0 && ranOutOfRetries(run.Result)) || overrulesAttempts(run, changes) {
 		workermodel.AllowParked(q.current) // the thresholds come first
-		changes, err = findChanges(q)
+		withParked, searchErr := findChanges(q, fix)
+		changes, err = append(withParked, changes...), searchErr
 	}
 
 	switch {
@@ -125,6 +140,13 @@ func addChanges(advice *result.Advice, run model.Run, objectives []profile.Thres
 	return nil
 }
 
+// overrulesAttempts reports whether the best change raises attempts that the user has chosen, although the run may park messages.
+func overrulesAttempts(run model.Run, changes []change) bool {
+	stated := run.Profile.Retry.Attempts
+	mayPark := run.Result.Checks.Named(result.CheckParking).Status != result.CheckFail && !run.Result.HasKnownMistake()
+	return mayPark && len(changes) > 0 && stated != model.DefaultProfile().Retry.Attempts && changes[0].solution.Profile.Retry.Attempts > stated
+}
+
 // reproduce returns the question of a run, and the simulation of that run if it can be trusted.
 func reproduce(run model.Run, objectives []profile.Threshold, paths []string) (*question, *result.Result, error) {
 	p := run.Profile
@@ -133,6 +155,9 @@ func reproduce(run model.Run, objectives []profile.Threshold, paths []string) (*
 	}
 	if limit := run.Result.Bottleneck; isOutsideModel(limit, p) {
 		return nil, nil, fmt.Errorf("the simulation does not have the limit %s", limit.Name)
+	}
+	if run.Result.HasFinding(result.CodeLateRetries) {
+		return nil, nil, errors.New("the simulation has no late retries")
 	}
 
 	c, err := workermodel.Calibrate([]model.Run{run})
@@ -154,7 +179,7 @@ func reproduce(run model.Run, objectives []profile.Threshold, paths []string) (*
 
 	for _, path := range paths {
 		measured := model.NumberAt(run.Result, path)
-		if simulated := model.NumberAt(f.Result, path); !agrees(path, measured, simulated) {
+		if simulated := model.NumberAt(f.Result, path); isComparable(path, paths) && !agrees(path, measured, simulated) {
 			return nil, nil, fmt.Errorf("the simulation has %s for %s, and the run %s", valueText(path, simulated), describe.FigureName(path), valueText(path, measured))
 		}
 	}

@@ -26,7 +26,8 @@ func describeChange(c *change, run, before *result.Result, paths []string) *resu
 	figureAt := func(path string) result.AdvisedFigure {
 		figure := result.AdvisedFigure{Path: path, Measured: model.NumberAt(run, path), Predicted: model.NumberAt(f.Result, path)}
 		if was := model.NumberAt(before, path); was != nil && figure.Predicted != nil && !strings.Contains(path, "rates.") {
-			figure.IsWorse = *figure.Predicted > *was && !agrees(path, was, figure.Predicted)
+			exceedsRun := figure.Measured == nil || *figure.Predicted > *figure.Measured
+			figure.IsWorse = exceedsRun && *figure.Predicted > *was && !agrees(path, was, figure.Predicted)
 		}
 		return figure
 	}
@@ -80,7 +81,7 @@ func changeText(c *change, present *profile.Profile) string {
 		}
 	}
 
-	parts := slices.Clone(c.offer.words)
+	parts := slices.DeleteFunc(slices.Clone(c.words), func(words string) bool { return words == "" })
 	if last := len(uses) - 1; last >= 0 {
 		parts = append(parts, "use "+result.Joined(" and ", strings.Join(uses[:last], ", "), uses[last]))
 	}

@@ -33,8 +33,7 @@ func newRunQuestion(m *workermodel.Model, p *profile.Profile) *question {
 // change is a solution for a run.
 type change struct {
 	solution *candidate
-	offer    offer
-	sets     []string
+	offer    // with all its settings
 }
 
 // keys returns the number of keys that a change sets, without those that only follow another.
@@ -71,9 +70,15 @@ func (c *change) hasRival(other change) bool {
 
 func (c *change) handlers() int { return c.solution.Profile.TotalHandlers() }
 
-// findChanges returns the solutions of a run's question and of its offers: those with the fewest handlers first, and then
-// those with the fewest keys. After an error, it returns the solutions of the searches that have ended.
-func findChanges(asked *question) (changes []change, err error) {
+// findChanges returns the solutions of a run's question and of its offers, each with the fix of a mistake: those with the fewest
+// handlers first, and then those with the fewest keys. After an error, it returns the solutions of the searches that have ended.
+func findChanges(ofRun *question, fix offer) (changes []change, err error) {
+	fixed, err := model.WithSets(ofRun.original, fix.sets)
+	if err != nil {
+		return nil, errNothingFound
+	}
+	asked := newRunQuestion(ofRun.current, fixed)
+
 	collect := func(o offer, q *question, s *solve.Search) (isDone bool, _ error) {
 		for _, found := range s.Solutions {
 			if isConfirmed, _ := s.IsConfirmed(found); !isConfirmed { // an error means that the events are used up
@@ -81,14 +86,16 @@ func findChanges(asked *question) (changes []change, err error) {
 			}
 
 			solution := q.configure(found.Design, found.Sizes)
-			sets := append(slices.Clone(o.sets), solution.changes(func(*setting) bool { return true })...)
-			if _, invalid := model.WithSets(asked.original, sets); invalid == nil {
-				changes = append(changes, change{solution, o, sets})
+			all := fix.and(&o)
+			all = all.and(new(offerOf(solution.changes(func(*setting) bool { return true }))))
+			if _, invalid := model.WithSets(ofRun.original, all.sets); invalid == nil {
+				changes = append(changes, change{solution, all})
 			}
 		}
 
 		// No offer can beat the present handlers with one key.
-		return slices.ContainsFunc(changes, func(c change) bool { return c.handlers() <= asked.original.TotalHandlers() && c.keys() <= 1 }), nil
+		isSmallest := func(c change) bool { return c.handlers() <= fixed.TotalHandlers() && c.keys() <= max(1, len(fix.sets)) }
+		return slices.ContainsFunc(changes, isSmallest), nil
 	}
 
 	s, err := search(asked, asked.firstDesign())

@@ -116,3 +116,46 @@ func TestAdvise_namesAThresholdThatItCannotPredict(t *testing.T) {
 		t.Errorf("got %+v", advice)
 	}
 }
+
+func TestAdvise_includesTheFixOfAMistake(t *testing.T) {
+	t.Parallel()
+	for want, row := range map[string]struct {
+		code string
+		sets []string
+	}{
+		"topology.strategy=ttl-tiers retry.attempts=": {result.CodeRequeueLoop, []string{ // the delays alone are too short
+			"load.rate=5", "topology.strategy=requeue", "retry.attempts=3", "thresholds=[parked=0]", "faults=[{kind: workers.fail, from: 2s, for: 8s, fail: {transient: 1}}]",
+		}},
+		"retry.attempts=4": {result.CodeRequeueLoop, []string{
+			"load.rate=20", "topology.strategy=requeue", "topology.delivery_limit=-1", "retry.attempts=1000", "workers.service.mean=10ms", `thresholds=["good.p99<1s"]`,
+			"load.classes=[{name: good, share: 19}, {name: poison, fail: {transient: 1}}]",
+		}},
+		"topology.consumer_timeout=13s": {result.CodeConsumerTimeout, []string{
+			"load.rate=0.1", "topology.consumer_timeout=5s", "workers.service.mean=6s", "workers.handler_timeout=1m",
+		}},
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			run := plantest.SimulatedRun(t, oneHandler(t, row.sets...))
+			run.Result.Findings = []result.Finding{{Code: row.code}}
+			advice := builtin.Advise(run)
+			if advice == nil || advice.Change == nil || !strings.HasPrefix(strings.Join(advice.Change.Set, " "), want) {
+				t.Fatalf("got %+v, with the change %+v", advice, advice.Change)
+			}
+			if after := plantest.SimulatedRun(t, must.Get(model.WithSets(run.Profile, advice.Change.Set))(t)).Result; after.Verdict != result.Pass {
+				t.Errorf("%v gives %+v", advice.Change.Set, after.Thresholds)
+			}
+		})
+	}
+}
+
+func TestAdvise_keepsStatedAttemptsUnlessAnObjectiveNeedsMore(t *testing.T) {
+	t.Parallel()
+	for threshold, wantsMore := range map[string]bool{"p50<1s": false, "parked=0": true} {
+		advice := builtin.Advise(plantest.SimulatedRun(t, oneHandler(t, "load.rate=25", "workers.service.mean=95ms", "workers.fail.transient=0.1",
+			"retry.attempts=2", "expect.parked=any", "drain.timeout=2m", `thresholds=["p50<1s", "`+threshold+`"]`)))
+		if advice.Change == nil || strings.Contains(advice.Change.Text, "attempts") != wantsMore {
+			t.Errorf("%s: got %+v, with the change %+v", threshold, advice, advice.Change)
+		}
+	}
+}

@@ -19,11 +19,10 @@ import (
 // offer changes the question. A search of the changed question shows whether it helps.
 type offer struct {
 	sets               []string // arguments of --set
-	words              []string // what each of them does, as an imperative
+	words              []string // what each of them does, as an imperative; "" if it only follows from another
 	freed              []string // keys whose values that search chooses
 	alsoStates         string   // a key that the search chooses anyway, but a further plan would choose differently
 	sizedByConcurrency []int    // as in a design
-
 }
 
 func (o *offer) key() string {
@@ -258,6 +257,8 @@ func offerShorterOutage(a *obstacle) []offer {
 // offersOf returns what a search has called for but not taken, the smallest change first.
 func offersOf(q *question, s *solve.Search) (offers []offer) {
 	byRemedy := map[solve.Remedy]func(*obstacle) []offer{
+		solve.LongerTimeout:          offerLongerTimeout,
+		solve.RetriesInTiers:         func(a *obstacle) []offer { return offerTiers(a.question.original) },
 		solve.Priority:               offerPriority,
 		solve.OwnQueue:               offerOwnQueue,
 		solve.HigherRateLimit:        offerHigherRateLimit,

@@ -29,6 +29,7 @@ const (
 	LargerPool
 	HigherConcurrency
 	ShorterLinger
+	LongerTimeout
 	Priority
 	OwnQueue
 	HigherRateLimit
@@ -36,6 +37,7 @@ const (
 	ConcurrencyBesideCount
 	MoreWorkers // every design is sized, so this has no steps
 	ShorterSurvivedOutage
+	RetriesInTiers
 )
 
 // usage says when a plan takes a remedy.
@@ -70,6 +72,7 @@ var table = [...]struct {
 	LargerPool:             {key: model.ConnectionsKey, usage: kept, isCalledFor: waitsForPool},
 	HigherConcurrency:      {key: model.ConcurrencyKey, usage: kept, isCalledFor: model.Evidence.WaitsForAHandler},
 	ShorterLinger:          {key: model.LingerKey, usage: kept, isCalledFor: waitsIn(sim.InLinger)},
+	LongerTimeout:          {usage: offered, isCalledFor: outlastsTimeout},
 	Priority:               {usage: offered, isCalledFor: waitsBehindCalls},
 	OwnQueue:               {usage: offered, isCalledFor: model.Evidence.WaitsBehindRival},
 	HigherRateLimit:        {usage: offered, isCalledFor: waitsIn(sim.AtRateLimit)},
@@ -77,6 +80,7 @@ var table = [...]struct {
 	ConcurrencyBesideCount: {usage: offered, isCalledFor: model.Evidence.LacksHandlers},
 	MoreWorkers:            {key: model.CountKey, isCalledFor: model.Evidence.LacksHandlers},
 	ShorterSurvivedOutage:  {usage: offered, isCalledFor: waitsIn(sim.InRetryDelay)},
+	RetriesInTiers:         {usage: offered, isCalledFor: suffersFromFailures},
 }
 
 // Key returns the key that a remedy changes, or "" if a plan only offers it.
@@ -117,6 +121,11 @@ func missesSeconds(e model.Evidence) bool {
 func waitsForPool(e model.Evidence) bool {
 	pools := []sim.Stage{sim.AtPool, sim.AtOwnPool}
 	return e.WaitsIn(pools...) || (e.WaitsForAHandler() && e.Handlers.Sum(pools) > model.MinShare)
+}
+
+// outlastsTimeout holds if the broker takes deliveries back.
+func outlastsTimeout(e model.Evidence) bool {
+	return e.Kind == model.HeldTooLong || e.Kind == model.Overdue
 }
 
 func waitsAtMaxUnacked(e model.Evidence) bool { return e.AtMaxUnacked > 0 && e.WaitsIn(sim.InQueue) }

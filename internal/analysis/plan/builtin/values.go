@@ -78,7 +78,7 @@ func moreAttempts(a *obstacle) []solve.Design {
 	switch {
 	case a.Scenario.Outage > 0 && !a.OutlastsOutage:
 		return a.With(func(d *solve.Design) { d.OutlastsOutage = true })
-	case a.Kind == model.ParksValid && !a.AgesOut && a.Doublings < mostDoublings:
+	case !a.AgesOut && a.Doublings < mostDoublings:
 		return a.With(func(d *solve.Design) { d.Doublings++ })
 	default:
 		return nil

@@ -115,7 +115,7 @@ func probeOfWorkers(pl *Planner, answer *plan.Plan, p *profile.Profile, runs []m
 		return nil
 	}
 
-	if probe := builtin.ServerProbe(answer, pl.Base.Profile, cmp.Or(ceiling.MaxRate, math.Inf(1))); probe != nil && mayRun(probe) {
+	if probe := builtin.ServerProbe(answer, pl.Base.Profile, runs[0].Result, cmp.Or(ceiling.MaxRate, math.Inf(1))); probe != nil && mayRun(probe) {
 		return probe
 	}
 	return nil

@@ -96,7 +96,7 @@ func findFix(reqs []plan.Request, p *profile.Profile, c *workermodel.Calibration
 func neededChanges(joint *planner) (needed []plan.Setting, err error) {
 	settings, err := model.WithSets(joint.original, joint.settings.changes(func(*setting) bool { return true }))
 	if err != nil {
-		return nil, nil //nolint:nilerr // the other keys of the profile do not allow them
+		return nil, nil // the other keys of the profile do not allow them
 	}
 
 	for _, s := range slices.Backward(joint.settings.settings) { // a later one may depend on an earlier one

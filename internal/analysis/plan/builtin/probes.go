@@ -12,6 +12,7 @@ import (
 	"spillway/internal/model"
 	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/loadgen/arrival"
 )
 
@@ -55,11 +56,11 @@ func ShortProbe(p *profile.Profile) *plan.Probe {
 const serverProbeLength = 5 * time.Second
 
 // ServerProbe returns a short run that shows whether the servers carry the rate that a plan needs, or else maxRate. It
-// returns nil if the plan needs no such run, or if it would be long. p is the profile that the plan started from.
-func ServerProbe(answer *plan.Plan, p *profile.Profile, maxRate float64) *plan.Probe {
+// returns nil if the plan needs no such run, or if it would be long. p is the profile that the plan started from, and first its run.
+func ServerProbe(answer *plan.Plan, p *profile.Profile, first *result.Result, maxRate float64) *plan.Probe {
 	rate := min(maxRate, math.Ceil(answer.UntestedRate))
 	planned, err := model.WithSets(p, answer.Sets())
-	if err != nil || rate <= model.RateTolerance*p.Load.Rate {
+	if err != nil || rate <= model.RateTolerance*result.OrZero(first.Rates.Applied) {
 		return nil
 	}
 

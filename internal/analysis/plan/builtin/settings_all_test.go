@@ -117,7 +117,7 @@ func TestCheck_shortensLongOutageWithItsTimers(t *testing.T) {
 		made := planned(t, req, p, c)
 		check := must.Get(builtin.NewCheck(made, req, p, c, 0))(t)
 		for _, set := range []string{
-			"topology.time_scale=0.05", "faults=[{kind: postgres.stop, from: 10s, for: 30s}]", "workers.breaker.open_for=500ms", "workers.breaker.window=2s",
+			"topology.time_scale=0.05", "faults=[{kind: postgres.stop, from: 10s, for: 30s}]", "workers.breaker.open_for=3s", "workers.breaker.window=2s",
 			`thresholds=["oldest_age_seconds.unsettled.max<60s"]`,
 		} {
 			if !slices.Contains(check.Sets, set) {

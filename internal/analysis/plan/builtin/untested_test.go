@@ -123,14 +123,19 @@ func TestServerProbe_decidesAnOutage(t *testing.T) {
 	made := planned(t, req, p, calibrated(t, first))
 	wantVerdict(t, made, "UNDECIDED", "the plan needs more than 10 msg/s")
 
-	if capped := must.Get(model.WithSets(p, builtin.ServerProbe(made, p, 15).Sets))(t); capped.Load.Rate != 15 {
+	if capped := must.Get(model.WithSets(p, builtin.ServerProbe(made, p, first.Result, 15).Sets))(t); capped.Load.Rate != 15 {
 		t.Errorf("the probe has %v msg/s under a limit of 15", capped.Load.Rate)
 	}
-	if probe := builtin.ServerProbe(made, p, 10); probe != nil {
+	if probe := builtin.ServerProbe(made, p, first.Result, 10); probe != nil {
 		t.Errorf("a probe at the measured rate: %v", probe)
 	}
 
-	second := plantest.FastRun(must.Get(model.WithSets(p, builtin.ServerProbe(made, p, math.Inf(1)).Sets))(t))
+	overloaded := must.Get(model.WithSets(p, []string{"load.rate=1000"}))(t)
+	if builtin.ServerProbe(made, overloaded, first.Result, math.Inf(1)) == nil {
+		t.Error("no probe below a rate that was offered, but not handled")
+	}
+
+	second := plantest.FastRun(must.Get(model.WithSets(p, builtin.ServerProbe(made, p, first.Result, math.Inf(1)).Sets))(t))
 	second.Result.Run.ID = "servers"
 	second.Result.Rates.Applied = &second.Profile.Load.Rate
 	if load := second.Profile.Load; load.Rate < 20 || load.Rate > 60 || load.Duration > 10*time.Second { // 20 msg/s drain it in a minute

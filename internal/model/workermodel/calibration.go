@@ -147,7 +147,7 @@ func (c *Calibration) addRun(r model.Run) (mean float64, err error) {
 		c.MeasuredProfile = r.Profile
 	}
 
-	confirm := max(model.MinCallTime, model.Seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
+	confirm := max(model.MinCallTime, usualConfirm(r)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
 	c.Confirm = min(cmp.Or(c.Confirm, confirm), confirm)
 	t := model.ThroughputOf(r)
 	c.Throughputs = append(c.Throughputs, t)
@@ -171,6 +171,17 @@ func (c *Calibration) ForNetwork(p *profile.Profile) *Calibration {
 	out.unstalled = shiftTimes(c.unstalled, databaseChange)
 	out.Confirm = max(model.MinCallTime, c.Confirm+brokerChange)
 	return &out
+}
+
+// usualConfirm returns the time that the broker takes for one message. A backlog is published at once, so its confirms mostly
+// wait for each other, and only the fastest shows that time.
+func usualConfirm(r model.Run) time.Duration {
+	confirms := r.Result.Latency.Confirm
+	load := &r.Profile.Load
+	if areOfBacklog := load.TotalBacklog() > 0 && float64(confirms.Count) > 2*load.Rate*load.Duration.Seconds(); areOfBacklog {
+		return model.Seconds(confirms.Min)
+	}
+	return model.Seconds(confirms.P50)
 }
 
 // brokerLatency returns the confirm latency without the network delay.

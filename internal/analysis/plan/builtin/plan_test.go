@@ -226,3 +226,14 @@ func TestABacklogOnDiskHasTheLogBesideIt(t *testing.T) {
 }
 
 // A plan checks its request before it makes a run.
+
+func TestCalibrate_takesNoWaitOfABacklogForTheBrokersTime(t *testing.T) {
+	t.Parallel()
+	for rate, want := range map[string]time.Duration{"0": 4 * time.Millisecond, "20": 300 * time.Millisecond} {
+		run := plantest.FastRun(oneHandler(t, "load.backlog=100", "load.rate="+rate))
+		run.Result.Latency.Confirm = &result.Latency{Count: 400, Min: 0.004, P50: 0.3}
+		if got := calibrated(t, run).Confirm; got != want {
+			t.Errorf("at %s msg/s, a confirm takes %v, want %v", rate, got, want)
+		}
+	}
+}

@@ -265,9 +265,10 @@ func TestPlan_argumentIsAProfileUnlessItIsAResult(t *testing.T) {
 		"a built-in profile": {args: []string{"steady"}, profile: "steady"},
 		"a run":              {args: []string{run}},
 		"its result":         {args: []string{filepath.Join(run, result.FileResult)}},
-		"with --from":        {flags: planFlags{from: []string{run}}, args: []string{exampleService}},
+		"with --from":        {flags: planFlags{from: []string{run}}, args: []string{exampleService}, profile: exampleService},
 	} {
-		if row.flags.takeArguments(row.args); row.flags.profile != row.profile || (row.profile == "") == (len(row.flags.from) == 0) {
+		wantsRuns := row.profile == "" || len(row.flags.from) > 0
+		if row.flags.takeArguments(row.args); row.flags.profile != row.profile || wantsRuns != (len(row.flags.from) > 0) {
 			t.Errorf("%s: profile %q, from %q", name, row.flags.profile, row.flags.from)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/upgrade"
 )
 
-// The candidate's transient failures reorder the events about one order.
+// The candidate's transient failures reorder the events about one order. Without --metric, the capacity that they cost would end the gate before its pairs.
 func TestGate_stopsAtBrokenGuarantee(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
@@ -29,7 +29,7 @@ expect: {order_violations: 0, busy_machine: true}
 	if end := spillway(t, call{args: []string{"gate", "--baseline", baseline, "--accept", "a test", file}}); end.code != 0 {
 		t.Fatalf("accept: exit %d\n%s", end.code, end.output())
 	}
-	end := spillway(t, call{args: []string{"gate", "--baseline", baseline, "--set", "workers.fail.transient=0.2", "-o", runs}, env: s.env()})
+	end := spillway(t, call{args: []string{"gate", "--baseline", baseline, "--set", "workers.fail.transient=0.2", "--metric", "throughput", "-o", runs}, env: s.env()})
 	if end.code != 4 || !strings.Contains(end.stdout, "FAIL  ordered: broken guarantee; events were applied to their order out of sequence") {
 		t.Errorf("exit %d\n%s", end.code, end.output())
 	}

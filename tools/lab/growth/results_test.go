@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/history"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/report"
@@ -33,7 +34,7 @@ func ofResults() []input {
 	return []input{
 		{name: "runs on each side of a comparison", usual: 50, keeps: 2 * aResult, begin: comparison},
 		{name: "runs in a baseline", usual: 50, keeps: aResult, begin: baseline},
-		{name: "rows in the history of a gate", usual: 1000, keeps: 0, begin: history},
+		{name: "rows in the history of a gate", usual: 1000, keeps: 0, begin: gateHistory},
 		{name: "runs in one report", usual: 50, keeps: aResult, begin: reports},
 		{name: "combinations in a sweep", usual: 100, keeps: aResult, begin: sweeping},
 	}
@@ -77,17 +78,18 @@ func baseline(t *testing.T, n int) func() any {
 	}
 }
 
-// history looks for the row of a gate in an existing history, and appends it.
-func history(t *testing.T, n int) func() any {
+// gateHistory looks for the row of a gate in an existing history, and appends it.
+func gateHistory(t *testing.T, n int) func() any {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "history.csv")
 	_, judged := judgedOf(t, compare.Side{Name: "before", Runs: runsOf(4, 1)}, compare.Side{Name: "after", Runs: runsOf(4, 2)})
-	check(t, judged.AppendHistory(file))
+	entry := must.Get(judged.HistoryEntry())(t)
+	check(t, history.Append(file, entry))
 	text := must.Get(os.ReadFile(file))(t)
 	head, row, _ := bytes.Cut(text, []byte("\n"))
 	check(t, os.WriteFile(file, slices.Concat(head, []byte("\n"), bytes.Repeat(append([]byte("1970"), row[4:]...), n)), 0o600))
 	return func() any {
-		check(t, judged.AppendHistory(file))
+		check(t, history.Append(file, entry))
 		return nil
 	}
 }

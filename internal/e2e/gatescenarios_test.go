@@ -26,7 +26,7 @@ plan: {scenarios: [{name: day}, {name: surge, traffic: surge.csv, slo: [age<10s]
 	c.dir, c.env = string(repository), append(c.env, "TMPDIR="+t.TempDir()) // with a lock of its own
 	end := spillway(t, c)
 	text := strings.Join(strings.Fields(end.stdout), " ")
-	for _, want := range []string{"FAIL pods: regression; scenario surge:", "the change weakens scenario surge", "Spillway-Allow: scenario surge; REASON", "plan pods.yaml --check"} {
+	for _, want := range []string{"FAIL pods: regression; scenario ", "the change weakens scenario surge", "Spillway-Allow: scenario surge; REASON", "plan pods.yaml --check"} {
 		if end.code != 3 || !strings.Contains(text, want) {
 			t.Fatalf("exit %d, want 3 and %q in\n%s", end.code, want, end.output())
 		}

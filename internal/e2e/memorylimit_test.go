@@ -26,7 +26,7 @@ func TestMemoryLimit_belowTheIdleSizeEndsTheRunAndIsRestored(t *testing.T) {
 	t.Parallel()
 	env := takeStack(t).env()
 	end := spillway(t, call{args: short(set("topology.memory_limit=10MB")...), env: env})
-	if end.code != result.ExitEnvironment || !regexp.MustCompile(`idle size of [1-9]\d+ MB`).MatchString(strings.Join(strings.Fields(end.stderr), " ")) {
+	if end.code != result.ExitEnvironment || !regexp.MustCompile(`idle size of [1-9]\d+ MiB`).MatchString(strings.Join(strings.Fields(end.stderr), " ")) {
 		t.Errorf("exit %d\n%s", end.code, end.output())
 	}
 

@@ -23,16 +23,8 @@ func describeChange(c *change, run, before *result.Result, paths []string) *resu
 		return described
 	}
 
-	figureAt := func(path string) result.AdvisedFigure {
-		figure := result.AdvisedFigure{Path: path, Measured: model.NumberAt(run, path), Predicted: model.NumberAt(f.Result, path)}
-		if was := model.NumberAt(before, path); was != nil && figure.Predicted != nil && !strings.Contains(path, "rates.") {
-			exceedsRun := figure.Measured == nil || *figure.Predicted > *figure.Measured
-			figure.IsWorse = exceedsRun && *figure.Predicted > *was && !agrees(path, was, figure.Predicted)
-		}
-		return figure
-	}
 	for _, path := range paths {
-		described.Figures = append(described.Figures, figureAt(path))
+		described.Figures = append(described.Figures, advisedFigure(path, run, before, f.Result))
 	}
 
 	// The p99 of the total only repeats that of a class, and the oldest age mostly repeats the p99.
@@ -49,7 +41,7 @@ func describeChange(c *change, run, before *result.Result, paths []string) *resu
 	}
 
 	for _, path := range others {
-		if figure := figureAt(path); figure.IsWorse && !slices.Contains(paths, path) {
+		if figure := advisedFigure(path, run, before, f.Result); figure.IsWorse && !slices.Contains(paths, path) {
 			described.Figures = append(described.Figures, figure)
 		}
 	}
@@ -58,6 +50,15 @@ func describeChange(c *change, run, before *result.Result, paths []string) *resu
 		described.NeedsRate = &rate
 	}
 	return described
+}
+
+// advisedFigure returns a figure of a run, and of its simulations before and after a change. It is worse only if it exceeds both.
+func advisedFigure(path string, run, before, after *result.Result) result.AdvisedFigure {
+	figure := result.AdvisedFigure{Path: path, Measured: model.NumberAt(run, path), Predicted: model.NumberAt(after, path)}
+	if was := model.NumberAt(before, path); was != nil && figure.Predicted != nil && !strings.Contains(path, "rates.") {
+		figure.IsWorse = *figure.Predicted > max(*was, result.OrZero(figure.Measured)) && !agrees(path, was, figure.Predicted)
+	}
+	return figure
 }
 
 // highestThroughput returns the messages per second during the load, or while a backlog drains.

@@ -65,7 +65,19 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 	if !o.isWhole() {
 		return table, false, nil
 	}
-	return table, true, evidence.WritePart(drawnAdviceDetails, "details", drawn.details())
+	return table, false, writeBottlenecks(table, drawn.details())
+}
+
+// bottleneckDetails has the tables of the injected bottlenecks.
+const bottleneckDetails = "results/baselines/bottlenecks.md"
+
+// writeBottlenecks writes the totals to docs/design/evidence.md, and the single cases to pages of their own.
+func writeBottlenecks(tables, randomProfiles string) error {
+	return errors.Join(
+		evidence.WritePart(evidence.Page, "bottlenecks", evidence.WithoutTables(tables)),
+		evidence.WritePart(bottleneckDetails, "cases", tables),
+		evidence.WritePart(drawnAdviceDetails, "details", randomProfiles),
+	)
 }
 
 // bottleneckRuns is what steps have measured.

@@ -94,7 +94,7 @@ func checkVerifiedPlans(ctx context.Context, o options) (table string, complete 
 		return "", false, err
 	}
 
-	rows := [][]string{{"the service", "verdict", "figure", "predicted", "bad end", "measured", "error"}}
+	rows := [][]string{{"the service", "verdict", "figure", "predicted", "pessimistic bound", "measured", "error"}}
 	var hardware string
 	for _, v := range all {
 		p, err := v.run(ctx)

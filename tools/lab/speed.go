@@ -129,6 +129,15 @@ const speedFile = "results/baselines/speed.json"
 // onPage names the benchmarks that users decide by. The others only guard against regressions.
 var onPage = regexp.MustCompile(`^(perftest.*|schedule|goodput|lead|service-(watched|limited)|proxy-.*)$`)
 
+// ratiosOnFastMachine has, by the label of a row, the median and the range of the ratios on a faster machine, where
+// PerfTest gains more than spillway. docs/design/evidence.md names that machine and the build.
+var ratiosOnFastMachine = map[string]string{
+	"CPU per message against PerfTest, at 1,000/s":  "0.60x (0.54 to 0.79)",
+	"CPU per message against PerfTest, at 3,000/s":  "1.46x (1.37 to 1.53)",
+	"CPU per message against PerfTest, at 10,000/s": "0.90x (0.85 to 0.92)",
+	"CPU per message against PerfTest, closed loop": "0.58x (0.53 to 0.71)",
+}
+
 // speed measures the benchmarks. It writes docs/design/evidence.md itself, so that the rows that were not
 // measured this time are kept.
 func speed(ctx context.Context, o options) (table string, complete bool, err error) {
@@ -163,7 +172,7 @@ func writeSpeed(measured records, replaceAll bool) error {
 	maps.DeleteFunc(measured, func(name string, _ *record) bool { return !onPage.MatchString(name) })
 	table, err := tableOf(slices.DeleteFunc(benchmarks(), func(b benchmark) bool { return measured[b.name] == nil }), measured)
 	if err == nil {
-		err = evidence.WritePart(evidence.Page, "speed", table)
+		err = evidence.WritePart(evidence.Page, "speed", evidence.WithColumn(table, "on a fast machine", ratiosOnFastMachine))
 	}
 	if err == nil {
 		err = runs.Save(speedFile, measured)

@@ -219,3 +219,19 @@ func TestObserverPrefixes_nameFunctionsOfTheProgram(t *testing.T) {
 		}
 	}
 }
+
+func TestRatiosOnFastMachine_belongToRows(t *testing.T) {
+	t.Parallel()
+	isLabel := map[string]bool{}
+	for _, b := range benchmarks() {
+		for _, r := range b.rows {
+			isLabel[r.label] = true
+		}
+	}
+
+	for label := range ratiosOnFastMachine {
+		if !isLabel[label] {
+			t.Errorf("no benchmark has the row %q", label)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -72,4 +73,35 @@ func Table(caption string, rows [][]string) string {
 		}
 	}
 	return b.String()
+}
+
+// WithColumn appends a column to the table in a text. cells has its values by the first cell of a
+// row, without that cell's footnote mark.
+func WithColumn(text, header string, cells map[string]string) string {
+	var b strings.Builder
+	isHeader := true
+	for line := range strings.Lines(text) {
+		row := strings.TrimSuffix(line, "\n")
+		switch {
+		case !strings.HasPrefix(row, "|"):
+			b.WriteString(line)
+		case isHeader:
+			b.WriteString(row + " " + header + " |\n")
+			isHeader = false
+		case strings.HasPrefix(row, "|---"):
+			b.WriteString(row + "---:|\n")
+		default:
+			label, _, _ := strings.Cut(strings.Split(row, "|")[1], "[^")
+			b.WriteString(row + " " + cells[strings.TrimSpace(label)] + " |\n")
+		}
+	}
+	return b.String()
+}
+
+// tableRows matches the rows of a table, with the empty line below them.
+var tableRows = regexp.MustCompile(`(?m)(^\|.*\n)+\n?`)
+
+// WithoutTables returns the captions and totals of a text.
+func WithoutTables(text string) string {
+	return tableRows.ReplaceAllString(text, "")
 }

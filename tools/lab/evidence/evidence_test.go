@@ -34,3 +34,22 @@ func TestWithoutTargets(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestWithColumn_fillsTheRowsByLabel(t *testing.T) {
+	t.Parallel()
+	table := Table("Caption.", [][]string{{"measure", "result"}, {"CPU[^a]", "1"}, {"memory", "2"}}) + "\n[^a]: A note.\n"
+	const want = "Caption.\n\n| measure | result | fast |\n|---|---:|---:|\n| CPU[^a] | 1 | 3 |\n| memory | 2 |  |\n\n[^a]: A note.\n"
+
+	if got := WithColumn(table, "fast", map[string]string{"CPU": "3"}); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestWithoutTables_keepsCaptionAndTotals(t *testing.T) {
+	t.Parallel()
+	text := Table("Caption.", [][]string{{"case"}, {"pool"}}) + "\nRight: 1 of 1.\n"
+
+	if got, want := WithoutTables(text), "Caption.\n\nRight: 1 of 1.\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

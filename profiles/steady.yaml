@@ -6,9 +6,8 @@ description: >-
   queueing. Use it as the baseline for a machine.
 
 load:
-  # Far below capacity, so that the latencies include no queueing. Two cores that also ran both servers
-  # sustained 7,000 msg/s for 10 s, with no message older than 0.11 s (PostgreSQL 18.6 with fsync,
-  # RabbitMQ 4.3.6). On your machine, raise --rate until the oldest message's age starts to grow.
+  # Far below capacity, so that the latencies include no queueing. "spillway search steady" finds the
+  # capacity of your machine.
   rate: 1200
   duration: 30s   # no warm-up, so exactly rate x duration messages are offered
 

@@ -27,7 +27,7 @@ func pageCommands(page string) (commands [][]string) {
 // The commands need servers, so this checks their flags, and their profiles with all settings.
 func TestManual_pageCommandsMistakesAreAccepted(t *testing.T) {
 	t.Parallel()
-	page := string(must.Get(os.ReadFile("../../docs/guides/mistakes.md"))(t))
+	_, page, _ := strings.Cut(string(must.Get(os.ReadFile("../../profiles/README.md"))(t)), "\n## Known mistakes\n")
 	commands := pageCommands(page)
 	if want := strings.Count(page, "spillway "); len(commands) != want || want == 0 {
 		t.Fatalf("found %d of %d commands", len(commands), want)

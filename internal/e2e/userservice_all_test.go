@@ -111,12 +111,13 @@ func TestService_requeueLoopMissesAmplificationThreshold(t *testing.T) {
 	stackServers(t, env).discard(t, r.Run.ID)
 }
 
-// The test follows docs/guides/existing.md, and the steps of docs/guides/service.md that it refers to, with the
+// The test follows docs/guides/service.md#copy-existing-queues, and the steps that it refers to, with the
 // example as the user's service: its queues exist on a broker, and its binary is in spillway's
 // working directory.
 func TestService_documentedWalkthrough(t *testing.T) {
 	t.Parallel()
-	blocks, steps := pageBlocks(t, "guides/existing.md"), pageBlocks(t, "guides/service.md")
+	blocks := sectionBlocks(t, "guides/service.md", "Copy existing queues")
+	steps := sectionBlocks(t, "guides/service.md", "Test a consumer")
 	example := filepath.Dir(inventoryExample(t, change{"definitions.json", `"routing_key": "order.created"`, `"routing_key": "order.*"`})[1])
 	s, vhost := sharedServers(t).vhost(t)
 	s.define(t, vhost, filepath.Join(example, "definitions.json"))
@@ -165,11 +166,14 @@ func TestService_documentedWalkthrough(t *testing.T) {
 	}
 }
 
-// pageBlocks returns the indented blocks of a page in docs.
-func pageBlocks(t *testing.T, name string) (blocks []string) {
+// sectionBlocks returns the indented blocks of a section of a page in docs.
+func sectionBlocks(t *testing.T, name, heading string) (blocks []string) {
 	t.Helper()
 	page := must.Get(os.ReadFile(filepath.Join(suite.repository, "docs", name)))(t)
-	for _, block := range regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(string(page), -1) {
+	_, rest, _ := strings.Cut(string(page), "\n## "+heading+"\n")
+	section, _, _ := strings.Cut(rest, "\n## ")
+
+	for _, block := range regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(section, -1) {
 		blocks = append(blocks, regexp.MustCompile(`(?m)^    `).ReplaceAllString(block, ""))
 	}
 	return blocks

@@ -81,7 +81,7 @@ services:
       postgres:
         condition: service_healthy
 
-  # One run of several instances, see docs/guides/instances.md. They reach the servers, and each other, by the names of their services.
+  # One run of several instances, see docs/reference/servers.md. They reach the servers, and each other, by the names of their services.
   # They use the image that `docker compose build spillway` makes.
   lead: &instance
     image: spillway

@@ -42,8 +42,11 @@ func supportOf(t *testing.T, entry string) (cells []string) {
 func TestBrokerTable_agreesWithTheValidation(t *testing.T) {
 	t.Parallel()
 	page := string(must.Get(os.ReadFile("reference/brokers.md"))(t))
+	_, section, _ := strings.Cut(page, "\n## What each broker supports\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+
 	var listed []string
-	for line := range strings.Lines(page) {
+	for line := range strings.Lines(section) {
 		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
 		if !strings.HasPrefix(line, "| ") || !strings.Contains(line, "`") {
 			continue

@@ -1,4 +1,4 @@
-# One run on several machines of a cluster, see docs/guides/instances.md:
+# One run on several machines of a cluster, see docs/reference/servers.md:
 #
 #   cp deploy/kubernetes/access.env.example deploy/kubernetes/access.env     # and write your token and addresses into it
 #   kubectl -n spillway delete jobs --all --cascade=foreground; kubectl apply -k deploy/kubernetes

@@ -72,7 +72,7 @@ too large for the broker is skipped and reported.
 
 Nothing is read from a queue that counts a read towards a delivery limit. On RabbitMQ, nothing is
 moved into a queue that would discard it, or that cannot be checked through the management API. See
-docs/reference/redrive.md.
+docs/guides/redrive.md.
 
 --remove deletes the selected messages instead, for example those that a run left in the parking
 queue of your own service.

@@ -39,7 +39,7 @@ func TestSetup_migrationDirectoryTwiceIntoOneOutput(t *testing.T) {
 	}
 }
 
-// Each message needs a row of its own, as in docs/reference/setup.md.
+// Each message needs a row of its own, as in docs/reference/service.md.
 func TestSetup_seedsRowForEachMessage(t *testing.T) {
 	t.Parallel()
 	args, dir := shortExample(t,

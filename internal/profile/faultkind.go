@@ -190,7 +190,7 @@ func serviceFaultKinds() []FaultKind {
 	ended := []Evidence{{Name: CounterProcessesEnded, Doc: "processes of your own service that exited"}}
 	return []FaultKind{
 		{Name: FaultServiceKill, Keys: []string{"times", "process"}, Doc: "A `process` of your own service is killed and replaced. `times` is the number of kills. " +
-			"The first [waits until it has work in hand](checks.md#a-fault-must-hit).",
+			"The first [waits until it has work in hand](drills.md#a-fault-must-have-an-effect).",
 			Evidence: []Evidence{{Name: CounterMessagesInHand, Doc: "messages that your own service had taken and not finished when a kill hit it"}, ended[0], evidenceRounds}},
 		{Name: FaultServiceFreeze, Keys: []string{"process"}, Doc: "A `process` of your own service is frozen.",
 			Evidence: []Evidence{{Name: CounterProcessesFrozen, Doc: "frozen processes of your own service"}}},
@@ -199,19 +199,19 @@ func serviceFaultKinds() []FaultKind {
 			Doc:      "An ack from your own service is dropped and its connection is closed. `times` is the number of repetitions; `point` selects whether the ack must follow a retry.",
 			Evidence: []Evidence{{Name: CounterAcksDropped, Doc: "acks of your own service that did not reach the broker"}, evidenceRounds}},
 		{Name: FaultCrashAfterCommit, Server: "postgres", Evidence: held,
-			Doc: "Your own service is killed after a commit and before its response, [once for each shape of transaction](commits.md#faults-at-a-commit). The window starts after that."},
+			Doc: "Your own service is killed after a commit and before its response, [once for each shape of transaction](effects.md#faults-at-a-commit). The window starts after that."},
 		{Name: FaultLostCommitResponse, Server: "postgres", Evidence: held,
 			Doc: "A commit of your own service succeeds, but its connection ends before the response, once for each shape of transaction. The window starts after that."},
 		{Name: FaultSerializationFailure, Doc: "For each table that your own service writes, two or more commits fail with SQLSTATE 40001.",
 			Evidence: []Evidence{evidenceCommitsFailed}},
 		{Name: FaultDeadlock, Doc: "For each table that your own service writes, two or more statements fail with SQLSTATE 40P01. In a producer, so do up to ten inserts into the outbox.",
 			Evidence: []Evidence{{Name: CounterStatementsFailed, Doc: "statements of your own service that were made to fail"}}},
-		{Name: FaultLostResponse, Doc: "Calls to `{{dependency}}` take effect, but [get no response](other-effects.md#lost-responses) until the SDK has given up.",
+		{Name: FaultLostResponse, Doc: "Calls to `{{dependency}}` take effect, but [get no response](effects.md#a-dependency-that-fails) until the SDK has given up.",
 			Evidence: []Evidence{{Name: CounterResponsesLost, Doc: "calls of your own service that took effect, and whose connection was closed instead of a response"}}},
-		{Name: FaultDependencyDown, Doc: "Every call to `{{dependency}}` [gets a 503 response](other-effects.md#a-dependency-that-fails) and has no effect.",
+		{Name: FaultDependencyDown, Doc: "Every call to `{{dependency}}` [gets a 503 response](effects.md#a-dependency-that-fails) and has no effect.",
 			Evidence: []Evidence{{Name: CounterCallsRefused, Doc: "calls of your own service that got a 503 response because of the fault"},
 				{Name: CounterCallsUnnamed, Doc: "refused calls that name no message", Informative: true},
-				{Name: CounterCallsLooping, Doc: "distinct calls that were [retried in a hot loop](other-effects.md#a-dependency-that-fails)", Informative: true}}},
+				{Name: CounterCallsLooping, Doc: "distinct calls that were [retried in a hot loop](effects.md#a-dependency-that-fails)", Informative: true}}},
 	}
 }
 

@@ -64,7 +64,7 @@ var systemKeys = []Field{
 	{Path: "workers.scale.hold", Doc: "Scale-down delay: one worker is removed after fewer workers have been sufficient for this long.", Default: "30s", Range: above(0, maxSeconds)},
 
 	{Path: "effect", Doc: "Side effect that a handler has outside the database before it commits. No transaction covers both."},
-	{Path: "effect.kind", Doc: "Type of side effect. http: a request to an HTTP endpoint. command: a program of yours that receives each delivery (see docs/reference/effects.md).", Default: EffectNone, Choices: []string{EffectNone, EffectHTTP, EffectCommand}},
+	{Path: "effect.kind", Doc: "Type of side effect. http: a request to an HTTP endpoint. command: a program of yours that receives each delivery (see docs/reference/load.md#a-handler-program).", Default: EffectNone, Choices: []string{EffectNone, EffectHTTP, EffectCommand}},
 	{Path: "effect.command", Doc: "For command: the program and its arguments. One process is started per concurrent handler, without a shell."},
 	{Path: "effect.command[]", Doc: "The program or one argument.", Required: true},
 	{Path: "effect.url", Doc: "For http: the URL to POST to. If empty, spillway starts a built-in endpoint and audits its record of effects; effects at any other URL are not verified. A remote host requires --allow-host."},

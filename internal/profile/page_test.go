@@ -60,7 +60,7 @@ workers:
 - A size in bytes may have a unit: '4kB' is 4,000 bytes, and '4KiB' is 4,096.
 - Ranges include both ends unless they say "above". For a list, the unit and range apply to each item.
 - Unknown keys are errors. Some combinations of valid keys are rejected, too; the error names the key to change.
-- [profile.schema.json](../profile.schema.json) gives an editor the same information; [init](init.md#the-schema) attaches it.
+- [profile.schema.json](../profile.schema.json) gives an editor the same information; [init](service.md#the-schema) attaches it.
 - [faults.md](faults.md) describes each kind of fault.
 
 ## Short names

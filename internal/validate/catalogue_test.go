@@ -14,7 +14,7 @@ const pageHead = "# Findings\n\n" +
 	"A finding reports a problem of a run, or context for its result. It has a code, a severity (error, warning or info)\n" +
 	"and a message, and is listed under `findings` in `result.json`. In scripts, match the code: messages can change.\n\n" +
 	"The most severe finding decides the verdict. A violated guarantee (exit code 4) outranks an invalid measurement (5),\n" +
-	"which outranks a missed threshold or expectation (3). A [drill](drill.md) of your own service applies its own\n" +
+	"which outranks a missed threshold or expectation (3). A [drill](drills.md#drills-of-your-service) of your own service applies its own\n" +
 	"criteria: if it passes, the errors of its run become warnings. Searches, sweeps, plans and gates add no codes.\n"
 
 // catalogue is the source of docs/reference/findings.md.
@@ -182,11 +182,11 @@ var catalogue = []section{
 			{
 				"event-pending", "error, warning",
 				"Orders still lacked their events when the drain ended, and may yet get them. A backlog without faults is judged like `expect.queued` (exit code 3).",
-				"Raise `drain.timeout`. If the relay is [stuck](requests.md#a-stuck-relay), `service.pending_timeout` decides it.",
+				"Raise `drain.timeout`. If the relay is [stuck](effects.md#a-stuck-relay), `service.pending_timeout` decides it.",
 			},
 			{
 				"request-undecided", "error",
-				"A request may be incomplete, or a whole one of [another kind](requests.md#what-a-request-must-have). Or its response or a further event is [ambiguous](requests.md#the-account).",
+				"A request may be incomplete, or a whole one of [another kind](effects.md#what-a-request-must-have). Or its response or a further event is [ambiguous](effects.md#outcomes-of-requests).",
 				"Name the order's tables in `service.writes`, or the orders that need an event in `service.committed`. For the other cases, the message has the fix.",
 			},
 			{
@@ -309,8 +309,8 @@ var catalogue = []section{
 	{
 		title: "Diagnoses",
 		intro: "A diagnosis names the defect behind another finding. It is an error if the harm that it explains fails " +
-			"the run, and otherwise a warning. It does not change the verdict of a run. [diagnoses.md](diagnoses.md) " +
-			"has further evidence, and says which apply to the built-in producer and workers.",
+			"the run, and otherwise a warning. It does not change the verdict of a run. [Drills and checks](drills.md#diagnoses) " +
+			"says which apply to the built-in producer and workers, and to each broker.",
 		entries: []entry{
 			{
 				"ack-before-commit", "warning",
@@ -554,12 +554,12 @@ var catalogue = []section{
 			},
 			{
 				"statements-unread", "info",
-				"The service's [statements](gate.md#what-is-counted) could not be counted, so their numbers in `work` are null.",
+				"The service's [statements](gate.md#counts-and-costs) could not be counted, so their numbers in `work` are null.",
 				"Fix the cause in the message, or use a server that spillway starts.",
 			},
 			{
 				"commits-unread", "warning, info",
-				"The service's [commits](commits.md) could not be read, or not all of them, so none counts as evidence.",
+				"The service's [commits](effects.md#commits) could not be read, or not all of them, so none counts as evidence.",
 				"Fix the cause in the message, or set `service.done.sql` or `service.done.event`.",
 			},
 			{
@@ -569,7 +569,7 @@ var catalogue = []section{
 			},
 			{
 				"follow-up-undecided", "warning",
-				"A drill has fewer [follow-up events](other-effects.md#follow-up-events) than a run without a fault, but no proof of a loss, so it is inconclusive.",
+				"A drill has fewer [follow-up events](effects.md#follow-up-events) than a run without a fault, but no proof of a loss, so it is inconclusive.",
 				"The message has the cause, such as a pending outbox row. List events that may be lost in `service.best_effort`.",
 			},
 			{
@@ -585,7 +585,7 @@ var catalogue = []section{
 			{
 				"row-security-bypassed", "warning",
 				"A table that the service wrote has row-level security, and its policies do not apply to the service's role.",
-				"Give the service an [ordinary role](setup.md#row-level-security).",
+				"Give the service an [ordinary role](service.md#row-level-security).",
 			},
 			{
 				"definitions-omitted", "warning",
@@ -635,12 +635,12 @@ var catalogue = []section{
 			{
 				"setup-suspect", "warning",
 				"Your service applied no message at all, although the run had no fault. Missing messages are then not called lost, and " +
-					"a drill is inconclusive. The message says what happened to [the first messages](checks.md#the-first-messages).",
+					"a drill is inconclusive. The message says what happened to [the first messages](drills.md#the-first-messages).",
 				"Follow the message. If the service applies messages later, raise `drain.timeout`.",
 			},
 			{
 				"logged-error", "warning, info",
-				"The [most frequent error](checks.md#logged-errors) of your service or of PostgreSQL, with its count.",
+				"The [most frequent error](drills.md#logged-errors) of your service or of PostgreSQL, with its count.",
 				"If the run did not pass, fix that error first.",
 			},
 			{
@@ -651,7 +651,7 @@ var catalogue = []section{
 			},
 			{
 				"effects-unread", "warning",
-				"[Effects](other-effects.md) may have been missed: `service.done.command` printed other text or dropped an id, a call or mail exceeded 10 MiB, or a stand-in received nothing.",
+				"[Effects](effects.md#effects-outside-postgresql) may have been missed: `service.done.command` printed other text or dropped an id, a call or mail exceeded 10 MiB, or a stand-in received nothing.",
 				"Follow the message. Until then, an effect that is not found there is not called lost or missing.",
 			},
 			{
@@ -731,7 +731,7 @@ var catalogue = []section{
 			{
 				"command-failed", "warning",
 				"The program of `effect.command` did not respond to some deliveries.",
-				"See the error in the message, and the [line protocol](effects.md#your-own-worker).",
+				"See the error in the message, and the [line protocol](load.md#a-handler-program).",
 			},
 			{
 				"disconnected", "warning",
@@ -779,7 +779,7 @@ var catalogue = []section{
 				"held-by-broker", "warning",
 				"The broker holds messages until a delay expires or a dead-letter target accepts them. They count as " +
 					"queued, but their ids cannot be read.",
-				"Check the dead-letter route, or run for longer ([rabbitmq.md](rabbitmq.md#pitfalls)).",
+				"Check the dead-letter route, or run for longer ([RabbitMQ pitfalls](brokers.md#pitfalls)).",
 			},
 			{
 				"literal-values", "warning",
@@ -854,7 +854,7 @@ var catalogue = []section{
 			},
 			{
 				"setting-ignored", "warning",
-				"A queue of your service has an argument or a policy that [RabbitMQ ignores](rabbitmq.md#effective-settings).",
+				"A queue of your service has an argument or a policy that [RabbitMQ ignores](brokers.md#effective-settings).",
 				"Correct or remove it. The run judges the queue by what the broker does.",
 			},
 			{
@@ -864,7 +864,7 @@ var catalogue = []section{
 			},
 			{
 				"late-retries", "warning",
-				"On RabbitMQ 4.0 to 4.2, classes with priorities up to 4 and above share a quorum retry tier, which [returns retries late](classes.md#priorities-delay-retries-before-rabbitmq-43).",
+				"On RabbitMQ 4.0 to 4.2, classes with priorities up to 4 and above share a quorum retry tier, which [returns retries late](load.md#priorities-delay-retries-before-rabbitmq-43).",
 				"Use RabbitMQ 4.3, or classic queues for the tiers.",
 			},
 			{

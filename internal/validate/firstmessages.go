@@ -100,7 +100,7 @@ func (e *FirstMessages) namingColumnsText() string {
 }
 
 // Fix returns what to change. logged means that the run also reports a logged error. The advised key 207{{seq 7}} is a
-// number that is long enough to name a message; see docs/reference/commits.md.
+// number that is long enough to name a message; see docs/reference/effects.md#commits.
 func (e *FirstMessages) Fix(logged bool) string {
 	p := e.Profile
 	body := result.Plain(cmp.Or(strings.Join(p.Message.Bodies(), ", "), p.Request.Body, "message.body"))

@@ -26,7 +26,7 @@ const maxBypassesNamed = 3
 
 // ordinaryRoleFix creates a role that may write every table, so it is advised only for a server that spillway started.
 const ordinaryRoleFix = "to drill with an ordinary role, add `CREATE ROLE drill IN ROLE pg_read_all_data, pg_write_all_data` to setup.sql, " +
-	"and `PGOPTIONS: -c role=drill` to service.env (for JDBC and others, see docs/reference/setup.md)"
+	"and `PGOPTIONS: -c role=drill` to service.env (for JDBC and others, see docs/reference/service.md)"
 
 // RowSecurity warns that a run says nothing about the policies that the service has bypassed.
 func (f *Findings) RowSecurity(e RowSecurity) {

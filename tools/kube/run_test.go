@@ -23,7 +23,7 @@ load: {rate: 200, duration: 3s}
 expect: {busy_machine: true}
 `
 
-// TestTheManifestsGiveARunItsVerdict runs the Jobs twice, following docs/guides/instances.md: a passing
+// TestTheManifestsGiveARunItsVerdict runs the Jobs twice, following docs/reference/servers.md: a passing
 // run with a custom profile, and one that misses a threshold.
 func TestTheManifestsGiveARunItsVerdict(t *testing.T) {
 	t.Parallel()

@@ -99,7 +99,7 @@ var (
 	}
 )
 
-// Scenarios that are the rows of the table in docs/design/brokers.md.
+// Scenarios that are the rows of the table in docs/reference/brokers.md.
 var (
 	poisonMessage = scenario{
 		name: "failing-message", file: "failing-message", native: nativeLimit, figure: deliveriesUntilParked,

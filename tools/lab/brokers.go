@@ -14,6 +14,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
 )
 
@@ -121,7 +122,7 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	if err := runs.Save("results/baselines/study-brokers.json", s.figures()); err != nil {
 		return page, false, err
 	}
-	return page, false, os.WriteFile(brokersFile, []byte(page), 0o644)
+	return page, false, evidence.WritePart(brokersFile, "brokers", page)
 }
 
 func (s *study) addCells(picked []*scenario) error {

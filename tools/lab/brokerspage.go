@@ -18,7 +18,8 @@ import (
 //go:embed brokers.tmpl
 var brokersText string
 
-var brokersFile = filepath.Join("docs", "design", "brokers.md")
+// brokersFile has the study between the marks named brokers.
+var brokersFile = filepath.Join("docs", "reference", "brokers.md")
 
 // page renders the study. It claims no difference or mistake that the runs do not prove.
 func (s *study) page() (string, error) {

@@ -1,10 +1,10 @@
 // Lab measures spillway itself: its speed, its memory, and the error rates of gate, search and
 // plan. It also compares retry strategies and brokers.
 //
-// Each command writes a table to docs/design/evidence.md, except brokers, which writes its own page, and
-// calibrate and installed, which only print. Lab starts no server: it uses a running stack. An
-// interrupted command resumes when it is called again. One that leaves out cases, for -only or
-// -budget, writes no page, except that speed with -only replaces its rows.
+// Each command writes a table to docs/design/evidence.md, except brokers, which writes to
+// docs/reference/brokers.md, and calibrate and installed, which only print. Lab starts no server: it
+// uses a running stack. An interrupted command resumes when it is called again. One that leaves out
+// cases, for -only or -budget, writes no page, except that speed with -only replaces its rows.
 //
 // A benchmark compares sides, such as spillway and another tool. A round measures each side once,
 // and yields figures: named numbers, such as "spillway msg/s". Flags and tables call a round a

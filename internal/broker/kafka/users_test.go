@@ -37,7 +37,7 @@ func addUser(t *testing.T, uri, name string, onTopics, onGroups []kadm.ACLOperat
 	return u.String()
 }
 
-// documentedACLs returns the operations listed in docs/reference/kafka.md.
+// documentedACLs returns the operations listed in docs/reference/brokers.md#kafka.
 func documentedACLs() (onTopics, onGroups []kadm.ACLOperation) {
 	return []kadm.ACLOperation{kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, []kadm.ACLOperation{kadm.OpRead, kadm.OpDelete}
 }

@@ -90,7 +90,7 @@ func readRecord(record, database string, events bool) truth {
 			"duplicates": effects > 1,
 			"effects":    handled && effects == 0,
 			"acks":       handled && !acked,
-			"loops":      count["retried"][id] >= 3, // the fewest requeues that docs/reference/diagnoses.md calls a loop
+			"loops":      count["retried"][id] >= 3, // the fewest requeues that the diagnosis calls a loop
 			"progress":   !acked,
 		} {
 			if violated {

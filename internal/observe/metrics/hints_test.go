@@ -18,7 +18,7 @@ var hints = map[string]string{
 	"instance_schedule_lag_seconds_total": "Divided by `instance_messages_total`, it is the mean lag.",
 	"in_flight_messages":                  "At `load.confirm_window` x `load.publishers` or more, the broker is too slow.",
 	"offered_messages_per_second":         "Compare it with the rate of `arrivals_total`.",
-	"oldest_age_seconds":                  "If it grows as fast as time passes, nothing leaves the place. Base SLOs on `unsettled`. For your own service, it is an [estimate](docs/reference/measurement.md#of-your-own-service).",
+	"oldest_age_seconds":                  "If it grows as fast as time passes, nothing leaves the place. Base SLOs on `unsettled`. For your own service, it is an [estimate](docs/reference/measurement.md#your-own-service).",
 	"outbox_pending_messages":             "If it grows, the relay is slower than the writers.",
 	"pool_connections":                    "If `acquired` is at the limit and `pool_wait_seconds_total` grows, the pool is too small or the database slow.",
 	"postgres_dead_tuples":                "If it grows steadily, a transaction blocks vacuum.",

@@ -21,12 +21,16 @@ import (
 // its text is kept.
 var otherPageLink = regexp.MustCompile(`\[([^\[\]]+)\]\([^()#]+\.md(?:#[^()]*)?\)`)
 
-// definitionsHTML returns docs/reference/measurement.md as HTML. Headings and table rows get ids from
-// definitionID, so that the report can link to them. A row's id comes from its first cell. If
-// several would have the same id, only the first gets it.
+// endOfDefinitions is the heading of the page's last section, which defines no figure and has a picture.
+const endOfDefinitions = "\n## Reports\n"
+
+// definitionsHTML returns the definitions of docs/reference/measurement.md as HTML. Headings and table
+// rows get ids from definitionID, so that the report can link to them. A row's id comes from its first
+// cell. If several would have the same id, only the first gets it.
 func definitionsHTML() (template.HTML, error) {
 	markdown := goldmark.New(goldmark.WithExtensions(extension.Table))
-	source := otherPageLink.ReplaceAll(bytes.ReplaceAll(docs.Measurement, []byte("](#"), []byte("](#def-")), []byte("$1"))
+	definitions, _, _ := bytes.Cut(docs.Measurement, []byte(endOfDefinitions))
+	source := otherPageLink.ReplaceAll(bytes.ReplaceAll(definitions, []byte("](#"), []byte("](#def-")), []byte("$1"))
 	page := markdown.Parser().Parse(text.NewReader(source), parser.WithContext(parser.NewContext()))
 	taken := map[string]bool{}
 	setID := func(n ast.Node, label string) {

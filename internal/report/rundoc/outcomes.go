@@ -53,12 +53,12 @@ func countsTable(r *result.Result) document.Table {
 	f.addDefined("unknown, no confirm received", "unknown", ifPositive(m.Unknown))
 	f.addDefined("shed, never sent", "The schedule", ifPositive(m.Shed))
 	f.add("waiting in the outbox", ifPositive(m.OutboxPending))
-	f.addDefined("publishes", "The account", ifPositive(m.Publishes))
+	f.addDefined("publishes", "Message reconciliation", ifPositive(m.Publishes))
 	f.add("republished", ifPositive(m.Republished))
-	addIfMeasured("deliveries", "The account", "delivered", ifPositive(m.Delivered))
+	addIfMeasured("deliveries", "Message reconciliation", "delivered", ifPositive(m.Delivered))
 	f.add("redelivered", ifPositive(m.Redelivered))
-	addIfMeasured("retries", "The account", "retries_scheduled", ifPositive(m.RetriesScheduled))
-	addIfMeasured("duplicates skipped", "The account", "duplicate_deliveries", ifPositive(m.DuplicateDeliveries))
+	addIfMeasured("retries", "Message reconciliation", "retries_scheduled", ifPositive(m.RetriesScheduled))
+	addIfMeasured("duplicates skipped", "Message reconciliation", "duplicate_deliveries", ifPositive(m.DuplicateDeliveries))
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
 		f.addDefined("times parked: "+reason, "parked", ifPositive(m.ParkedByReason[reason]))
 	}

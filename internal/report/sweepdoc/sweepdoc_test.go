@@ -37,7 +37,7 @@ func TestReportsForPeopleAndPrograms(t *testing.T) {
 	sweeptest.Final(t, r, 1.1, 0.9)
 	golden.Equal(t, "undecided.txt", doctest.Text(t, r))
 	golden.Equal(t, "undecided.screen.txt", doctest.Screen(t, r))
-	// docs/reference/sweep.md shows this with its command, so a profile must accept every combination.
+	// docs/reference/search.md shows this with its command, so a profile must accept every combination.
 	r = sweeptest.Report([]profile.Axis{prefetch, concurrency}, sweeptest.Measured(90, 4000, 1), sweeptest.Measured(440, 900, 1), sweeptest.Measured(480, 700, 1), sweeptest.Measured(500, 21, 1), sweeptest.Measured(480, 750, 1), sweeptest.Measured(500, 30, 1))
 	sweeptest.Final(t, r, 1.4, 1.5, 1.3, 1.6, 1.4, 1.5)
 	golden.Equal(t, "recommended.screen.txt", doctest.Screen(t, r))
@@ -107,7 +107,7 @@ func TestSweep_ranksNoTimerInShortenedRuns(t *testing.T) {
 
 func TestDocsShowRecordedSweep(t *testing.T) {
 	t.Parallel()
-	golden.Shown(t, "../../../docs/reference/sweep.md", "recommended.screen.txt")
+	golden.Shown(t, "../../../docs/reference/search.md", "recommended.screen.txt")
 }
 
 func TestSweep_comparesDelaysOfServiceInProductionTime(t *testing.T) {

@@ -55,7 +55,7 @@ func (c *client) logIn(ctx context.Context) (fresh *credentials, denied bool, er
 
 func loginRefusal(status int, login *profile.Login) error {
 	if (status == http.StatusForbidden || status == statusPageExpired) && !login.NeedsToken() {
-		return fmt.Errorf("status %d (for CSRF protection, see docs/reference/requests.md)", status)
+		return fmt.Errorf("status %d (for CSRF protection, see docs/reference/effects.md#logins)", status)
 	}
 	return fmt.Errorf("status %d", status)
 }

@@ -89,7 +89,7 @@ func (t *Tracker) fixFor(r *response) string {
 	case r.class == orders.Refused:
 		return ""
 	case r.needsLogin && t.cfg.Profile.Request.Login.URL != "" && t.cfg.Profile.Request.Login.Token == "":
-		return "the login was not enough; check request.login, and for CSRF protection see docs/reference/requests.md"
+		return "the login was not enough; check request.login, and for CSRF protection see docs/reference/effects.md#logins"
 	case r.needsLogin && t.cfg.Profile.Request.Login.URL != "":
 		return "the login was not enough; check request.login, and where request.headers has {{token}}"
 	case r.needsLogin:

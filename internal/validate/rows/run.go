@@ -23,7 +23,7 @@
 // named in its result. Only Difference.Lines and Loss.Example have the values of rows.
 //
 // A new rule goes into split.go, field.go or variation.go. It needs a pattern or a type in
-// internal/e2e/generated, and a row in docs/reference/rows.md.
+// internal/e2e/generated, and a row in docs/reference/effects.md#how-rows-are-compared.
 package rows
 
 import (

@@ -166,7 +166,7 @@ func writeVariables(b *strings.Builder, commands []*cobra.Command) {
 	for _, cmd := range commands {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			if len(f.Annotations[commandVariableAnnotation]) > 0 {
-				fmt.Fprintf(b, "| `%s` | `%s --%s`, instead of `%s` |\n", variableOf(f), cmd.Name(), f.Name, toVariableName(f.Name))
+				fmt.Fprintf(b, "| `%s` | `%s --%s`, instead of `%s` |\n", variableOf(f), strings.TrimPrefix(cmd.CommandPath(), "spillway "), f.Name, toVariableName(f.Name))
 			}
 		})
 	}

@@ -57,9 +57,10 @@ func newRedrive(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "redrive [RUN-DIR]",
 		Short: "Move parked messages back to the work queue at a limited rate",
-		Long: `Move the selected messages from the parking queue back to the work queue. Each keeps its id and gets
-a new retry budget. A message is removed from the parking queue only after the broker has confirmed
-its copy. The redrive stops if too many messages are parked again (--stop-share).
+		Long: `Move the selected messages from the parking queue back to the work queue. Each keeps its id. Only
+spillway's own messages get a new retry budget. A message is removed from the parking queue only
+after the broker has confirmed its copy. The redrive stops if too many messages are parked again
+(--stop-share).
 
 RUN-DIR identifies the queues. It is the directory of a run whose queues still exist: it used
 --keep, or it did not pass and its servers are yours or those of a running stack. Without RUN-DIR,

@@ -184,14 +184,14 @@ func (p *Profile) MaxCommitShapes() int {
 func serviceFaultKinds() []FaultKind {
 	held := []Evidence{
 		{Name: CounterCommitsHeld, Doc: "commits of your own service whose response was withheld until the fault had struck"},
-		{Name: CounterShapes, Doc: "regular shapes of its transactions", Informative: true},
-		{Name: CounterShapesNotWaiting, Doc: "shapes whose commits cannot be held, as with `synchronous_commit=off`", Informative: true},
+		{Name: CounterShapes, Doc: "regular write patterns of its transactions", Informative: true},
+		{Name: CounterShapesNotWaiting, Doc: "write patterns whose commits cannot be held, as with `synchronous_commit=off`", Informative: true},
 	}
 	ended := []Evidence{{Name: CounterProcessesEnded, Doc: "processes of your own service that exited"}}
 	return []FaultKind{
 		{Name: FaultServiceKill, Keys: []string{"times", "process"}, Doc: "A `process` of your own service is killed and replaced. `times` is the number of kills. " +
-			"The first [waits until it has work in hand](drills.md#a-fault-must-have-an-effect).",
-			Evidence: []Evidence{{Name: CounterMessagesInHand, Doc: "messages that your own service had taken and not finished when a kill hit it"}, ended[0], evidenceRounds}},
+			"The first [waits until it holds unfinished messages](drills.md#a-fault-must-have-an-effect).",
+			Evidence: []Evidence{{Name: CounterMessagesInHand, Doc: "messages that your own service had taken and not finished when it was killed"}, ended[0], evidenceRounds}},
 		{Name: FaultServiceFreeze, Keys: []string{"process"}, Doc: "A `process` of your own service is frozen.",
 			Evidence: []Evidence{{Name: CounterProcessesFrozen, Doc: "frozen processes of your own service"}}},
 		{Name: FaultServiceStop, Keys: []string{"process"}, Doc: "Your own service, or one `process`, is stopped gracefully (SIGTERM), and killed if that takes more than 10 s.", Evidence: ended},
@@ -199,9 +199,9 @@ func serviceFaultKinds() []FaultKind {
 			Doc:      "An ack from your own service is dropped and its connection is closed. `times` is the number of repetitions; `point` selects whether the ack must follow a retry.",
 			Evidence: []Evidence{{Name: CounterAcksDropped, Doc: "acks of your own service that did not reach the broker"}, evidenceRounds}},
 		{Name: FaultCrashAfterCommit, Server: "postgres", Evidence: held,
-			Doc: "Your own service is killed after a commit and before its response, [once for each shape of transaction](effects.md#faults-at-a-commit). The window starts after that."},
+			Doc: "Your own service is killed after a commit and before its response, [once for each write pattern](effects.md#faults-at-a-commit). The window starts after that."},
 		{Name: FaultLostCommitResponse, Server: "postgres", Evidence: held,
-			Doc: "A commit of your own service succeeds, but its connection ends before the response, once for each shape of transaction. The window starts after that."},
+			Doc: "A commit of your own service succeeds, but its connection ends before the response, once for each write pattern. The window starts after that."},
 		{Name: FaultSerializationFailure, Doc: "For each table that your own service writes, two or more commits fail with SQLSTATE 40001.",
 			Evidence: []Evidence{evidenceCommitsFailed}},
 		{Name: FaultDeadlock, Doc: "For each table that your own service writes, two or more statements fail with SQLSTATE 40P01. In a producer, so do up to ten inserts into the outbox.",
@@ -210,7 +210,7 @@ func serviceFaultKinds() []FaultKind {
 			Evidence: []Evidence{{Name: CounterResponsesLost, Doc: "calls of your own service that took effect, and whose connection was closed instead of a response"}}},
 		{Name: FaultDependencyDown, Doc: "Every call to `{{dependency}}` [gets a 503 response](effects.md#a-dependency-that-fails) and has no effect.",
 			Evidence: []Evidence{{Name: CounterCallsRefused, Doc: "calls of your own service that got a 503 response because of the fault"},
-				{Name: CounterCallsUnnamed, Doc: "refused calls that name no message", Informative: true},
+				{Name: CounterCallsUnnamed, Doc: "refused calls without a message's id or key", Informative: true},
 				{Name: CounterCallsLooping, Doc: "distinct calls that were [retried in a hot loop](effects.md#a-dependency-that-fails)", Informative: true}}},
 	}
 }

@@ -55,7 +55,7 @@ func withQueueBreakerKeys(table []Field) (all []Field) {
 		all = append(all, f)
 		for _, original := range table {
 			if key, isBelow := strings.CutPrefix(original.Path, "workers.breaker."); isBelow && f.Path == section {
-				all = append(all, Field{Path: section + "." + key, Doc: "Replaces " + original.Path + " for this item.", Range: original.Range})
+				all = append(all, Field{Path: section + "." + key, Doc: "Replaces " + original.Path + " for this group.", Range: original.Range})
 			}
 		}
 	}

@@ -651,7 +651,7 @@ var catalogue = []section{
 			},
 			{
 				"effects-unread", "warning",
-				"[Effects](effects.md#effects-outside-postgresql) may have been missed: `service.done.command` printed other text or dropped an id, a call or mail exceeded 10 MiB, or a stand-in received nothing.",
+				"[Effects](effects.md#effects-outside-postgresql) may have been missed: `service.done.command` printed other text or dropped an id, a call or mail exceeded 10 MiB, or a mock server received nothing.",
 				"Follow the message. Until then, an effect that is not found there is not called lost or missing.",
 			},
 			{

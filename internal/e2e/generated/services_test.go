@@ -94,7 +94,7 @@ func drawService(r *rand.Rand) service {
 }
 
 // isBlindSpot reports whether the defect leaves the same rows, in commits that do not each name one message.
-// docs/reference/effects.md#commits lists that as a limit.
+// docs/guides/limits.md lists that as a limit.
 func (s service) isBlindSpot() bool { return s.Pattern == "batch" && s.Defect == cancel }
 
 func (s service) effects() []string {

@@ -79,7 +79,7 @@ var systemKeys = []Field{
 	{Path: "effect.service.unclear", Doc: "Fraction of requests that take effect but get a 500 response, so the caller cannot know the outcome.", Default: "0", Range: from(0, 1)},
 
 	{Path: "inbox", Doc: "The idempotent inbox, which deduplicates messages in PostgreSQL."},
-	{Path: "inbox.strategy", Doc: "How a message is applied. transaction: several statements in one transaction. statement: the same work in a single statement. batch: many deliveries per commit. none: there is no database, and handlers report success without an effect. Use none to find the maximum throughput of broker and client; such a run verifies no effects, so its verdict is never a pass.", Default: "transaction", Choices: []string{"transaction", "statement", "batch", InboxNone}},
+	{Path: "inbox.strategy", Doc: "How a message is applied. transaction: several statements in one transaction. statement: the same work in a single statement. batch: many deliveries per commit. none: there is no database, and handlers report success without an effect. Use none to find the maximum throughput of broker and client; such a run verifies no effects, so it is invalid unless workers.count is 0.", Default: "transaction", Choices: []string{"transaction", "statement", "batch", InboxNone}},
 	{Path: "inbox.batch", Doc: "Settings of the batch strategy. Each handler waits for its batch, so workers.count x workers.concurrency limits the batch size."},
 	{Path: "inbox.batch.size", Doc: "Maximum number of deliveries per commit.", Unit: "messages", Default: "256", Range: from(1, 10_000)},
 	{Path: "inbox.batch.linger", Doc: "Maximum time that a batch waits to fill. With 0, it takes only the deliveries that are already waiting.", Default: "5ms", Range: from(0, 60)},

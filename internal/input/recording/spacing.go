@@ -66,6 +66,7 @@ func followClock(gaps []time.Duration) bool {
 	}
 
 	slices.Sort(steps)
+	// Three in four times must have the same number of rows.
 	isUniform := 4*slices.Max(slices.Collect(maps.Values(frequency))) >= 3*len(steps)
 	return isUniform && (areEven(steps) || areOnGrid(steps))
 }

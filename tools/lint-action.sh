@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks the example workflow with actionlint, which then also checks the metadata and the inputs of action.yml.
-# actionlint does not read the steps of an action, so they are checked as the steps of a reusable workflow.
+# The arguments are the command of actionlint. It does not read the steps of an action, so they are checked as the steps of a reusable workflow.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 project=$(mktemp -d)
@@ -15,4 +15,4 @@ sed 's|OWNER/spillway@COMMIT|./|' docs/gate-workflow.yml >"$workflows/example.ym
 	printf '%s\n' 'jobs:' '  action:' '    runs-on: ubuntu-24.04'
 	sed -n '/^  steps:/,$s/^/  /p' action.yml
 } >"$workflows/steps.yml"
-go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 "$workflows"/*.yml
+"$@" "$workflows"/*.yml

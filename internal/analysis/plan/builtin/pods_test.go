@@ -48,6 +48,18 @@ func TestPlan_findsTheSmallestPoolThatCostsNoWorker(t *testing.T) {
 	}
 }
 
+// Of 40 connections, 20 workers have two each. From 21 on they have one, which is enough only for 36 workers and more.
+func TestPlan_findsTheWorkersThatFillTheLimitOfConnections(t *testing.T) {
+	t.Parallel()
+	for database, spare := range map[string]int{"40ms": 1, "50ms": 0} {
+		p := pods(t, profile.BrokerRabbitMQ, "workers.service.p99=600ms", "workers.service.database="+database, "load.arrivals=poisson")
+		made := planOn(t, plan.Request{Rate: 600, MaxConnections: 40, Spare: spare, SLOs: plantest.SLO(t, "p99<2s")}, p)
+		if !made.Met || number(t, made, model.CountKey) != 20 || number(t, made, model.ConnectionsKey) != 2 {
+			t.Errorf("with %s, want 20 workers with 2 connections each:\n%s", database, plantest.Text(made))
+		}
+	}
+}
+
 // The load keeps 18 connections busy.
 func TestPlan_isMissedWithTooFewConnections(t *testing.T) {
 	t.Parallel()

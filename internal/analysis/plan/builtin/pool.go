@@ -95,18 +95,14 @@ func connectionsInUse(m *workermodel.Model) float64 {
 	return m.AttemptRate(m.Profile.Load.Rate) / workermodel.MessagesPerCall(m.Profile) * m.TransactionSeconds() / model.MaxUtilisation
 }
 
-// workersWithEnoughConnections returns the first number of workers, from some on, whose equal pools carry the load within
-// the limit of the database. Of 40 connections, 20 workers can use all, but 21 only 21.
-func workersWithEnoughConnections(m *workermodel.Model, from int) int {
-	limit, _ := workermodel.ConnectionLimit(m)
-	limit /= m.Scenario.Queues
-	needed := connectionsInUse(m)
-	for workers := from; workers <= limit; workers++ {
-		if float64(limit/workers*workers) >= needed {
-			return workers
-		}
+// workersThatFillTheLimit returns the numbers of workers after which one more makes every pool smaller. Of 40 connections,
+// 20 workers can use all, but 21 only 21.
+func workersThatFillTheLimit(c *candidate) (workers []int) {
+	limit, _ := workermodel.ConnectionLimit(c.Model)
+	for pool := min(c.Connections, mostConcurrency(c.Profile)); pool > 1; pool-- {
+		workers = append(workers, limit/c.Scenario.Queues/pool)
 	}
-	return from
+	return slices.Compact(workers)
 }
 
 // otherPool gives each worker a pool of its own. For a run, that is what the load needs with the margin, and then twice as

@@ -95,15 +95,16 @@ func wantedSizes(q *question, d solve.Design) []solve.Range {
 			sizeFor := func(workers int) int { return (workers + item.Profile.Workers.Count - 1) / item.Profile.Workers.Count }
 			lowest, _ := q.sizeLimits(&d, i)
 			needed := max(lowest, sizeFor(workermodel.WorkersForLoad(m, i)))
-			if d.Connections > 0 && q.items() == 1 && d.SizedByConcurrency == nil {
-				needed = workersWithEnoughConnections(m, needed)
-			}
 
 			// Any plan that the runs can prove is within the second limit, which no objective changes.
 			useful := max(workermodel.WorkersFactor(m)*needed, 2*sizeFor(workermodel.WorkersFor(item, m.Calibration.MaxRate)))
 			ranges[i].Least = max(ranges[i].Least, needed)
 			ranges[i].Most = max(ranges[i].Most, useful)
 		}
+	}
+
+	if q.items() == 1 && d.SizedByConcurrency == nil {
+		ranges[0].Peaks = workersThatFillTheLimit(smallest)
 	}
 	return ranges
 }

@@ -111,6 +111,11 @@ func (s *Search) sizeAtLength(d Design, least []int) (*Outcome, error) {
 }
 
 func (s *Search) smallest(d Design, z sizer, start []int) (*Outcome, error) {
+	start, err := z.stopAtPeak(start)
+	if err != nil {
+		return nil, err
+	}
+
 	o, err := z.smallest(start)
 	if err == nil {
 		o.Design = d

@@ -61,6 +61,32 @@ func (z *sizer) smallest(sizes []int) (*Outcome, error) {
 	return best, nil
 }
 
+// stopAtPeak ends the range at the first peak that no larger size beats, since a bisection could step over it. It returns
+// the sizes to start from.
+func (z *sizer) stopAtPeak(start []int) ([]int, error) {
+	r := z.ranges[0]
+	peaks := slices.DeleteFunc(slices.Clone(r.Peaks), func(size int) bool { return size < r.Least || size >= r.Most })
+	if len(peaks) == 0 {
+		return start, nil
+	}
+
+	best := &Outcome{Sizes: []int{r.Most}}
+	for _, size := range append(peaks, r.Most) {
+		v, err := z.judge([]int{size})
+		if err != nil {
+			return nil, err
+		}
+		if o := outcomeAt([]int{size}, v); o.rank() > best.rank() {
+			best = o
+		}
+		if best.HasMargin() {
+			break
+		}
+	}
+	z.ranges = upTo(z.ranges, best.Sizes)
+	return []int{min(start[0], best.Sizes[0])}, nil
+}
+
 // nextSizes moves each item within its bracket. None shrinks while another is short, unless some sizes were enough for all.
 func nextSizes(brackets []bracket, sizes, short []int, wasMet bool) []int {
 	next := slices.Clone(sizes)

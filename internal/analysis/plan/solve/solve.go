@@ -38,6 +38,9 @@ type Model interface {
 type Range struct {
 	Least, Most int
 	Current     int // what the user has today; it may be outside the range
+
+	// Peaks are the sizes, in rising order, after which capacity falls at first. Only a system of one item has them.
+	Peaks []int
 }
 
 // Question is what a search answers.

@@ -10,16 +10,17 @@ import (
 // Class holds the measures of one message class. Each has the path and the meaning that it has in the Result, and is
 // null if it is null there.
 type Class struct {
-	Messages    ClassMessages    `json:"messages"`
-	Rates       ClassRates       `json:"rates"`
-	Latency     ClassLatencies   `json:"latency_seconds"`
-	Stages      *Stages          `json:"stages_seconds"`
-	Utilization ClassUtilization `json:"utilization"`
-	Bottleneck  *Bottleneck      `json:"bottleneck"` // why its messages waited
-	OldestAge   ClassAges        `json:"oldest_age_seconds"`
-	Backlog     *ClassBacklog    `json:"backlog"` // null if it had no message in the backlog
-	RetryStorm  ClassStorm       `json:"retry_storm"`
-	Inbox       ClassInbox       `json:"inbox"`
+	Messages         ClassMessages    `json:"messages"`
+	Rates            ClassRates       `json:"rates"`
+	Latency          ClassLatencies   `json:"latency_seconds"`
+	Stages           *Stages          `json:"stages_seconds"`
+	UnfinishedStages *Stages          `json:"unfinished_stages_seconds,omitempty"`
+	Utilization      ClassUtilization `json:"utilization"`
+	Bottleneck       *Bottleneck      `json:"bottleneck"` // why its messages waited
+	OldestAge        ClassAges        `json:"oldest_age_seconds"`
+	Backlog          *ClassBacklog    `json:"backlog"` // null if it had no message in the backlog
+	RetryStorm       ClassStorm       `json:"retry_storm"`
+	Inbox            ClassInbox       `json:"inbox"`
 
 	Unhandled        *Unhandled `json:"unhandled,omitempty"`
 	UnfinishedGrowth *float64   `json:"unfinished_growth"` // see Signals; a share of this class's rate

@@ -21,49 +21,50 @@ const Schema = "spillway.result/1"
 
 // Result is result.json.
 type Result struct {
-	Schema      string             `json:"schema"`
-	Run         Run                `json:"run"`
-	Environment Environment        `json:"environment"`
-	Profile     json.RawMessage    `json:"profile"` // the effective profile, durations in seconds
-	Phases      []Phase            `json:"phases"`
-	Faults      []Fault            `json:"faults"`
-	Verdict     Verdict            `json:"verdict"`
-	Checks      Checks             `json:"checks"`
-	Findings    []Finding          `json:"findings"`
-	Thresholds  []ThresholdOutcome `json:"thresholds"`
-	Messages    Messages           `json:"messages"`
-	Unhandled   *Unhandled         `json:"unhandled,omitempty"` // absent if every valid message was handled, and in results of earlier releases
-	Requests    *Requests          `json:"requests"`            // null unless the load was HTTP requests
-	Drain       *Drain             `json:"drain"`               // null if there was no drain, and in results of earlier releases
-	Rates       Rates              `json:"rates"`
-	Latency     Latencies          `json:"latency_seconds"`
-	Stages      *Stages            `json:"stages_seconds"` // null in results of earlier releases, as are Utilization and Bottleneck
-	Utilization *Utilization       `json:"utilization"`
-	Bottleneck  *Bottleneck        `json:"bottleneck"`
-	Advice      *Advice            `json:"advice"` // null unless the command run had a reason to simulate a change
-	Caps        *Caps              `json:"-"`      // evidence for Bottleneck, which is not saved; nil if the broker did not report them
-	OldestAge   OldestAges         `json:"oldest_age_seconds"`
-	Backlog     *Backlog           `json:"backlog"` // null without load.backlog
-	RetryStorm  Storm              `json:"retry_storm"`
-	Classes     map[string]*Class  `json:"classes"`    // by name; null without load.classes, as is a class that got no message
-	Queues      map[string]*Queue  `json:"queues"`     // by name; null without topology.queues
-	Batches     *Batches           `json:"batches"`    // null without workers.batch
-	Quota       *Quota             `json:"quota"`      // null without workers.service.quota
-	PerWorker   *PerWorker         `json:"per_worker"` // null with fewer than two built-in workers, and in results of earlier releases
-	Errors      *Errors            `json:"errors"`     // null if the handlers cannot be observed
-	Service     *UserService       `json:"service"`    // null without a user's service
-	Work        *Work              `json:"work"`       // null unless the run started a service, and saw it finish messages
-	Inbox       Inbox              `json:"inbox"`
-	Order       *Order             `json:"order"`        // null if the profile's events cannot overtake one another
-	Redrive     *Redrive           `json:"redrive"`      // null unless the run moved parked messages back to the work queue
-	Subscriber  *Subscriber        `json:"subscriber"`   // null without a second subscriber
-	Subscribers *Subscribers       `json:"subscribers"`  // null without topology.subscribers
-	MemoryLimit *MemoryLimit       `json:"memory_limit"` // null without topology.memory_limit
-	Effect      *Effect            `json:"effect"`       // side effects outside the database; null if there are none
-	Publish     Publish            `json:"publish"`
-	Signals     Signals            `json:"signals"`
-	Process     Process            `json:"process"`
-	Traces      *Traces            `json:"traces"` // null unless tracing was on
+	Schema           string             `json:"schema"`
+	Run              Run                `json:"run"`
+	Environment      Environment        `json:"environment"`
+	Profile          json.RawMessage    `json:"profile"` // the effective profile, durations in seconds
+	Phases           []Phase            `json:"phases"`
+	Faults           []Fault            `json:"faults"`
+	Verdict          Verdict            `json:"verdict"`
+	Checks           Checks             `json:"checks"`
+	Findings         []Finding          `json:"findings"`
+	Thresholds       []ThresholdOutcome `json:"thresholds"`
+	Messages         Messages           `json:"messages"`
+	Unhandled        *Unhandled         `json:"unhandled,omitempty"` // absent if every valid message was handled, and in results of earlier releases
+	Requests         *Requests          `json:"requests"`            // null unless the load was HTTP requests
+	Drain            *Drain             `json:"drain"`               // null if there was no drain, and in results of earlier releases
+	Rates            Rates              `json:"rates"`
+	Latency          Latencies          `json:"latency_seconds"`
+	Stages           *Stages            `json:"stages_seconds"`                      // null in results of earlier releases, as are Utilization and Bottleneck
+	UnfinishedStages *Stages            `json:"unfinished_stages_seconds,omitempty"` // of the messages that failed and never took effect; nil if there are none
+	Utilization      *Utilization       `json:"utilization"`
+	Bottleneck       *Bottleneck        `json:"bottleneck"`
+	Advice           *Advice            `json:"advice"` // null unless the command run had a reason to simulate a change
+	Caps             *Caps              `json:"-"`      // evidence for Bottleneck, which is not saved; nil if the broker did not report them
+	OldestAge        OldestAges         `json:"oldest_age_seconds"`
+	Backlog          *Backlog           `json:"backlog"` // null without load.backlog
+	RetryStorm       Storm              `json:"retry_storm"`
+	Classes          map[string]*Class  `json:"classes"`    // by name; null without load.classes, as is a class that got no message
+	Queues           map[string]*Queue  `json:"queues"`     // by name; null without topology.queues
+	Batches          *Batches           `json:"batches"`    // null without workers.batch
+	Quota            *Quota             `json:"quota"`      // null without workers.service.quota
+	PerWorker        *PerWorker         `json:"per_worker"` // null with fewer than two built-in workers, and in results of earlier releases
+	Errors           *Errors            `json:"errors"`     // null if the handlers cannot be observed
+	Service          *UserService       `json:"service"`    // null without a user's service
+	Work             *Work              `json:"work"`       // null unless the run started a service, and saw it finish messages
+	Inbox            Inbox              `json:"inbox"`
+	Order            *Order             `json:"order"`        // null if the profile's events cannot overtake one another
+	Redrive          *Redrive           `json:"redrive"`      // null unless the run moved parked messages back to the work queue
+	Subscriber       *Subscriber        `json:"subscriber"`   // null without a second subscriber
+	Subscribers      *Subscribers       `json:"subscribers"`  // null without topology.subscribers
+	MemoryLimit      *MemoryLimit       `json:"memory_limit"` // null without topology.memory_limit
+	Effect           *Effect            `json:"effect"`       // side effects outside the database; null if there are none
+	Publish          Publish            `json:"publish"`
+	Signals          Signals            `json:"signals"`
+	Process          Process            `json:"process"`
+	Traces           *Traces            `json:"traces"` // null unless tracing was on
 
 	Observed    Observed `json:"observed"`
 	NotMeasured []string `json:"not_measured,omitempty"` // paths of counts that are null in JSON, and 0 here; see OmitUnobserved

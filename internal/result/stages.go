@@ -20,6 +20,19 @@ type Stages struct {
 	Unseen        *float64 `json:"unseen"`         // not attributable to a stage, such as time inside a user's service
 }
 
+// StagesOfAll returns the means over the finished and the unfinished messages, which is what a diagnosis needs, or nil.
+func (r *Result) StagesOfAll() *Stages { return withUnfinished(r.Stages, r.UnfinishedStages) }
+
+// StagesOfAll is Result.StagesOfAll for a class.
+func (c *Class) StagesOfAll() *Stages { return withUnfinished(c.Stages, c.UnfinishedStages) }
+
+func withUnfinished(finished, unfinished *Stages) *Stages {
+	if unfinished == nil {
+		return finished
+	}
+	return MeanStages([]*Stages{finished, unfinished})
+}
+
 // Stage is one row of Stages.
 type Stage struct {
 	Key     string // key in result.json

@@ -156,7 +156,7 @@ func sleepingHandlers(res *result.Result, p *profile.Profile) *mistake {
 	if p.Topology.Strategy != profile.StrategySleep || p.Sharded() {
 		return nil
 	}
-	stages := res.Stages // the mean seconds that a message spent in each stage of its way
+	stages := res.StagesOfAll() // the mean seconds that a message spent in each stage of its way
 	utilization := res.Utilization
 	if stages == nil || utilization == nil {
 		return nil

@@ -63,9 +63,9 @@ var endToEndPath = regexp.MustCompile(`(latency_seconds\.sojourn|oldest_age_seco
 // measuredCause names the stage in which messages spent most of their time, and the key that governs it.
 func measuredCause(r *result.Result, p *profile.Profile, slo profile.Threshold) string {
 	class, path := result.SplitClass(slo.Path)
-	stages := r.Stages
+	stages := r.StagesOfAll()
 	if c := r.Classes[class]; c != nil {
-		stages = c.Stages
+		stages = c.StagesOfAll()
 	}
 	withServiceKey := strings.NewReplacer("workers.service", serviceKeyOf(p, class)).Replace
 	hasStages := stages != nil && result.OrZero(stages.Total) > 0

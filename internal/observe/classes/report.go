@@ -25,6 +25,7 @@ func (s *Set) Report(facts *lifecycle.Facts, res *result.Result, _ *validate.Fin
 		out.Latency.Sojourn = ifMeasured(res.Latency.Sojourn, latency.Result(c.Sojourn.Summary()))
 		out.Latency.Service = ifMeasured(res.Latency.Service, latency.Result(c.Service.Summary()))
 		out.Stages = ifMeasured(res.Stages, totals[i].Means(s.Hidden()...))
+		out.UnfinishedStages = ifMeasured(res.Stages, totals[i].UnfinishedMeans(s.Hidden()...))
 		out.OldestAge.Unsettled = ifMeasured(res.OldestAge.Unsettled, c.OldestAge)
 		out.Backlog = s.backlogOf(backlogs[i])
 		if retriesAreNamed := out.Messages.RetriesScheduled != nil && out.Messages.Delivered != nil; retriesAreNamed && c.Storm != nil {

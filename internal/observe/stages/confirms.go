@@ -76,15 +76,19 @@ func (c *confirms) addConfirm(seq int64, latency time.Duration) transit {
 // that can already be split, one that it displaced from its slot, or the zero transit.
 func (c *confirms) addTransit(seq int64, length time.Duration, to target) transit {
 	s, lap := c.slot(seq)
-	switch {
-	case s.lap == lap && s.holds == confirmLatency:
-		return split(length, s.length, to)
-	case s.lap > lap:
-		return split(length, c.sum/time.Duration(max(1, c.n)), to)
-	default:
-		c.pending += length
-		return c.replace(s, slot{length: length, lap: lap, holds: transitTime, target: to})
+	if s.lap > lap || (s.lap == lap && s.holds == confirmLatency) {
+		return split(length, c.latencyOf(seq), to)
 	}
+	c.pending += length
+	return c.replace(s, slot{length: length, lap: lap, holds: transitTime, target: to})
+}
+
+// latencyOf returns the confirm latency of a message if the ring has it, and else the mean.
+func (c *confirms) latencyOf(seq int64) time.Duration {
+	if s, lap := c.slot(seq); s.lap == lap && s.holds == confirmLatency {
+		return s.length
+	}
+	return c.sum / time.Duration(max(1, c.n))
 }
 
 // replace overwrites a slot. If a transit was still waiting there for its confirm, replace returns it, attributed

@@ -12,7 +12,7 @@ const never time.Duration = math.MaxInt64
 
 // history divides the time of one message into stages, from its first known delivery on. Its cursor
 // only moves forward, and each move is charged to one stage, so spent always adds up to cursor -
-// firstDelivery.
+// firstDelivery. It has at most 128 bytes, since a map allocates each larger value.
 type history struct {
 	firstDelivery time.Duration // time of the first known delivery; 0 if none was seen
 	cursor        time.Duration // the time up to which the stages are charged
@@ -20,8 +20,11 @@ type history struct {
 	waiting       bool          // the message has failed or was released, and has not been delivered since
 	inTier        bool          // readyAt is the end of a retry delay, which the broker may exceed
 	partial       bool          // there were attempts before the first known delivery
+	hasFailed     bool          // an attempt has, and the message is not known to be of the warm-up
 	batch         int32         // see event.Handled; of the last attempt
 	spent         [numStages]time.Duration
+
+	beforePublish, transit time.Duration // from due to sent, and on to firstDelivery; known once a built-in handler has failed
 }
 
 func (h *history) advance(to time.Duration, stage Stage) {

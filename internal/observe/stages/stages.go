@@ -150,6 +150,7 @@ func (t *Tracker) Handled(e event.Handled) {
 	h := t.history(s, e.Seq, e.Attempt, e.Delivered)
 	h.attempt(&e)
 	if failed(e.Result) {
+		h.noteFailure(&e)
 		s.histories[e.Seq] = h
 		return
 	}
@@ -184,6 +185,7 @@ func (t *Tracker) Retried(e event.Retried) {
 	sharers := time.Duration(max(1, h.batch))
 	switch {
 	case t.cfg.UserService:
+		h.hasFailed = true
 		h.advance(e.At, Unseen)           // the failed attempt, inside the service
 		if e.Tier != "" && e.Delay == 0 { // a retry queue whose delay is unknown
 			h.readyAt = never // so all the time until the next delivery counts as RetryDelay
@@ -211,13 +213,6 @@ func (t *Tracker) Released(e event.Released) {
 	h := t.history(s, e.Seq, e.Attempt, e.Delivered)
 	h.release(&e)
 	s.histories[e.Seq] = h
-}
-
-// Parked discards the history of a parked message, which counts in no stage.
-func (t *Tracker) Parked(e event.Parked) {
-	s := t.lockShard(e.Seq)
-	defer s.mu.Unlock()
-	delete(s.histories, e.Seq)
 }
 
 // history returns a message's history before a delivery, or a new one that starts with it.
@@ -277,6 +272,10 @@ type Totals struct {
 	// Unconfirmed is the transit time of messages that have no confirm yet. It is not in Seconds,
 	// and belongs to Broker if no confirm arrives.
 	Unconfirmed float64
+
+	// The same of the messages that failed and never took effect; see Tracker.EndHistories.
+	unfinished        int64
+	unfinishedSeconds [numStages]float64
 }
 
 // Totals returns the sums so far.
@@ -314,8 +313,10 @@ func (t *Tracker) ByClass() []Totals {
 func (t *Totals) Add(other *Totals) {
 	t.Unconfirmed += other.Unconfirmed
 	t.Messages += other.Messages
+	t.unfinished += other.unfinished
 	for stage, seconds := range other.Seconds {
 		t.Seconds[stage] += seconds
+		t.unfinishedSeconds[stage] += other.unfinishedSeconds[stage]
 	}
 }
 

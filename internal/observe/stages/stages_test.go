@@ -11,6 +11,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/observe/latency"
+	"spillway/internal/result"
 )
 
 const ms = time.Millisecond
@@ -105,6 +106,40 @@ func TestStagesOfOneMessage(t *testing.T) {
 		}
 		if n := len(tracker.shards[0].histories); n != 0 {
 			t.Errorf("%s: %d histories are left", name, n)
+		}
+	}
+}
+
+func TestUnfinishedMessagesCountApart(t *testing.T) {
+	t.Parallel()
+	warmup := attempt(1, 110*ms, event.Transient)
+	warmup.Warmup = true
+	retried := []any{confirm(107 * ms), attempt(1, 110*ms, event.Transient), event.Retried{At: 146 * ms, Delay: 500 * ms}}
+	type millis = [numStages]float64
+	for name, c := range map[string]struct {
+		service bool
+		events  []any
+		end     time.Duration
+		want    *millis
+	}{
+		"parked":          {false, append(retried, attempt(2, 700*ms, event.Transient), event.Parked{At: 740 * ms}), time.Hour, &millis{1, 6, 57, 4, 6, 8, 40, 10, 502, 0}},
+		"within a delay":  {false, retried, 400 * ms, &millis{1, 6, 3, 2, 3, 4, 20, 5, 256, 0}},
+		"after its delay": {false, retried, time.Hour, &millis{1, 6, 3, 2, 3, 4, 20, 5, 502, 0}},
+		"in a service":    {true, []any{event.Delivered{Attempt: 1, At: 110 * ms}, event.Retried{Tier: "1s", At: 130 * ms, Delay: 500 * ms}}, time.Hour, &millis{RetryDelay: 500, Unseen: 20}},
+		"finished":        {false, append(retried, attempt(2, 700*ms, event.Applied)), time.Hour, nil},
+		"of the warm-up":  {false, []any{warmup, event.Parked{}}, time.Hour, nil},
+	} {
+		tracker := New(Config{UserService: c.service})
+		send(tracker, c.events...)
+		tracker.EndHistories(c.end)
+		r := result.Result{Stages: tracker.Totals().Means(), UnfinishedStages: tracker.Totals().UnfinishedMeans()}
+		if (r.UnfinishedStages == nil) != (c.want == nil) || (c.want != nil && r.Stages.Messages != 0) {
+			t.Fatalf("%s: the stages are %+v and %+v", name, r.Stages, r.UnfinishedStages)
+		}
+		for i, stage := range r.StagesOfAll().List() {
+			if c.want != nil && math.Abs(*stage.Seconds*1000-c.want[i]) > 1e-6 {
+				t.Errorf("%s: %s is %v s, want %v ms", name, stage.Key, *stage.Seconds, c.want[i])
+			}
 		}
 	}
 }

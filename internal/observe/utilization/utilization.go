@@ -63,7 +63,8 @@ type Meter struct {
 	flow        mean // share of the samples with flow control
 	flowErr     error
 
-	startedAt      time.Time // of the measured load
+	startedAt      time.Time     // of the measured load
+	finishedAt     time.Duration // the end of the drain, on the run's clock
 	waiting        waitWeighted
 	waitingByQueue []waitWeighted // as Config.Queues
 }
@@ -203,7 +204,14 @@ func (m *Meter) Measure(_ context.Context, at time.Duration) {
 }
 
 // Finish stops the sampling.
-func (m *Meter) Finish(context.Context) { m.sampling.Stop() }
+func (m *Meter) Finish(context.Context) {
+	m.sampling.Stop()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.start != nil {
+		m.finishedAt = m.start.at + time.Since(m.startedAt)
+	}
+}
 
 // Close stops the sampling.
 func (m *Meter) Close() { m.sampling.Stop() }
@@ -212,7 +220,10 @@ func (m *Meter) Close() { m.sampling.Stop() }
 func (m *Meter) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	res.Stages = m.cfg.Tracker.Totals().Means(m.cfg.Hidden()...)
+	m.cfg.Tracker.EndHistories(m.finishedAt)
+	totals := m.cfg.Tracker.Totals()
+	res.Stages = totals.Means(m.cfg.Hidden()...)
+	res.UnfinishedStages = totals.UnfinishedMeans(m.cfg.Hidden()...)
 	u := &result.Utilization{Unknown: []string{}}
 	res.Utilization = u
 	if m.end == nil || m.end.at <= m.start.at {

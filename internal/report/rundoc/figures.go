@@ -129,7 +129,6 @@ func latencyFigure(r *result.Result) document.Figure {
 	}
 
 	if r.Stages != nil && result.OrZero(r.Stages.Total) > 0 {
-		byTime := func(a, b result.Stage) int { return cmp.Compare(result.OrZero(a.Seconds), result.OrZero(b.Seconds)) }
 		longest := slices.MaxFunc(r.Stages.List(), byTime)
 		f.Remark = result.PercentText(result.OrZero(longest.Seconds) / *r.Stages.Total) + " of it " + longest.Place
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/report/document"
@@ -17,6 +18,9 @@ func addStages(s *document.Section, r *result.Result) {
 	}
 	s.Note(document.Detail, "", stagesText(r))
 	s.Add(stagesBar(r), stageFacts(r).table("stage", "mean (share)"))
+	if r.UnfinishedStages != nil {
+		s.Note(document.Detail, "", unfinishedText(r.UnfinishedStages))
+	}
 
 	u := r.Utilization
 	if u == nil {
@@ -41,6 +45,16 @@ func stagesText(r *result.Result) string {
 	default:
 		return fmt.Sprintf("A message took %s from due to done, on average over %s processed messages.", result.DurationText(*s.Total), format.Count(s.Messages))
 	}
+}
+
+func unfinishedText(s *result.Stages) string {
+	longest := slices.MaxFunc(s.List(), byTime)
+	return fmt.Sprintf("%s failed and never took effect, after %s on average; %s of that was %s.",
+		result.Plural(s.Messages, "message"), result.DurationText(*s.Total), result.DurationText(result.OrZero(longest.Seconds)), longest.Place)
+}
+
+func byTime(a, b result.Stage) int {
+	return cmp.Compare(result.OrZero(a.Seconds), result.OrZero(b.Seconds))
 }
 
 // stageShare is a stage that was measured. The time of the others is part of the last.

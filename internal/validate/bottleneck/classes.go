@@ -96,7 +96,7 @@ func (c *classRun) weighWork() {
 
 // splitTime divides the class's mean time. Messages that never left the queue are in no stage, so their age counts too.
 func (c *classRun) splitTime() {
-	s := cmp.Or(c.class.Stages, &result.Stages{})
+	s := cmp.Or(c.class.StagesOfAll(), &result.Stages{})
 	c.queued = orZero(s.Ready)
 	c.buffered = orZero(s.Prefetch)
 	c.admission = orZero(s.Admission)
@@ -118,7 +118,7 @@ func (c *classRun) wait() float64 { return c.queued + c.buffered + c.admission }
 func (c *classRun) explain() *result.Bottleneck {
 	wait := c.wait()
 	b := &result.Bottleneck{Name: result.BottleneckNone, Set: []string{}, Candidates: []string{}, Faults: []string{}}
-	isWorthNaming := wait >= minWait || (c.hasMissed && wait >= significant*orZero(cmp.Or(c.class.Stages, &result.Stages{}).Total))
+	isWorthNaming := wait >= minWait || (c.hasMissed && wait >= significant*orZero(cmp.Or(c.class.StagesOfAll(), &result.Stages{}).Total))
 	if !isWorthNaming || wait <= significant*c.working {
 		return b
 	}

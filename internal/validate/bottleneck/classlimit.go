@@ -27,7 +27,7 @@ func (r *run) isAtRateLimit(c *profile.Class) bool {
 	isAtLimit := orZero(measured.Rates.Applied)*attemptsPerMessage >= saturated*allowed
 	// A backlog of the class may be over before the load is.
 	hasDrainedAtLimit := measured.Backlog != nil && float64(measured.Backlog.Messages)*attemptsPerMessage/orNaN(measured.Backlog.DrainSeconds) >= saturated*allowed
-	return (isAtLimit || hasDrainedAtLimit) && orZero(measured.Stages.Prefetch) >= minWait
+	return (isAtLimit || hasDrainedAtLimit) && orZero(measured.StagesOfAll().Prefetch) >= minWait
 }
 
 // classRateLimit applies if the messages of a class wait for its rate limit, while handlers are idle.

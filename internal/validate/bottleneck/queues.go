@@ -95,7 +95,7 @@ func (r *run) keepClasses(indexes []int) {
 		r.finishedRate += orZero(c.Rates.Applied) + unapplied/r.loadSeconds
 		finished += countOf(m.Applied) + unapplied
 		retries += countOf(m.RetriesScheduled)
-		stages = append(stages, c.Stages)
+		stages = append(stages, c.StagesOfAll())
 		times = append(times, c.Latency.Service)
 	}
 	r.retriedShare = retries / (retries + max(1, finished))

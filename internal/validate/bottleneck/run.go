@@ -42,6 +42,8 @@ type run struct {
 }
 
 func newRun(res *result.Result, p *profile.Profile) *run {
+	res = new(*res)
+	res.Stages, res.UnfinishedStages = res.StagesOfAll(), nil
 	measured := &run{
 		result: res, util: res.Utilization, profile: p,
 		loadSeconds: p.Load.Duration.Seconds(), offeredRate: orNaN(res.Rates.Offered), sessions: res.Utilization.Sessions(),
@@ -80,7 +82,7 @@ func finishedRateOf(r *result.Result) float64 {
 func (r *run) shedUnderLoad() bool { return r.result.ShedUnderLoad(r.profile) > 0 }
 
 // splitTime divides a message's mean time into r.work and the three waits of r.wait. The stages
-// omit messages that never finished and so can understate a wait; each wait is therefore at least
+// omit messages that no handler has tried, and so can understate a wait; each wait is therefore at least
 // what the queue depth or the broker's blocking during the load implies.
 func (r *run) splitTime() {
 	s := r.result.Stages

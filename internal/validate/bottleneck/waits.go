@@ -13,11 +13,12 @@ import (
 // Waits returns a clause on where messages spent most of their time: "of a mean 2.10 s, messages
 // spent 81 % ready in the queue".
 func Waits(r *result.Result) string {
-	if r.Stages == nil || orZero(r.Stages.Total) <= 0 {
+	ofAll := r.StagesOfAll()
+	if ofAll == nil || orZero(ofAll.Total) <= 0 {
 		return "it is unknown where messages waited"
 	}
-	total := *r.Stages.Total
-	stages := r.Stages.List()
+	total := *ofAll.Total
+	stages := ofAll.List()
 	slices.SortStableFunc(stages, func(a, b result.Stage) int { return cmp.Compare(orZero(b.Seconds), orZero(a.Seconds)) })
 	var parts []string
 	for i, s := range stages[:2] {
@@ -27,7 +28,7 @@ func Waits(r *result.Result) string {
 	}
 	text := fmt.Sprintf("of a mean %s, messages spent %s", formatSeconds(total), strings.Join(parts, " and "))
 	if m := &r.Messages; m.WhereQueued() != "" && float64(m.QueuedAtEnd) >= significant*float64(m.Offered) {
-		text += ", not counting those that never finished: " + m.WhereQueued()
+		text += ", and many never finished: " + m.WhereQueued()
 	}
 	return text
 }

@@ -66,6 +66,22 @@ func (p *Profile) SetsForTiers() []string {
 	if p.Kafka.Group == GroupShare {
 		sets = append(sets, "kafka.group="+GroupConsumer)
 	}
+	if p.Broker == BrokerSQS {
+		sets = append(sets, setsForSQSTiers(p.Topology)...)
+	}
+	return sets
+}
+
+// setsForSQSTiers returns the settings that make the delays whole seconds, as tiers on SQS need them.
+func setsForSQSTiers(t Topology) (sets []string) {
+	t.Strategy = StrategyTTLTiers
+	if !t.HasSQSDelays() && t.Jitter {
+		t.Jitter = false
+		sets = append(sets, "topology.jitter=false")
+	}
+	if !t.HasSQSDelays() {
+		sets = append(sets, "topology.tiers="+setTo("topology.tiers", t.roundedTiers()).Value, "topology.time_scale=1")
+	}
 	return sets
 }
 

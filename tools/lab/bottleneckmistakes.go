@@ -81,7 +81,7 @@ func holdLimitOf(broker string, messages int) []string {
 	return map[string][]string{
 		profile.BrokerRabbitMQ: {"topology.consumer_timeout=6s", fmt.Sprint("workers.prefetch=", messages)},
 		profile.BrokerKafka:    {"workers.poll.max_interval=6s", fmt.Sprint("workers.poll.size=", messages), fmt.Sprint("workers.prefetch=", messages)},
-		profile.BrokerSQS:      {"sqs.fixed_visibility=true", "workers.heartbeat=2s", fmt.Sprint("workers.prefetch=", messages)},
+		profile.BrokerSQS:      {"sqs.fixed_visibility=true", "workers.heartbeat=2s", "topology.jitter=false", fmt.Sprint("workers.prefetch=", messages)},
 	}[broker]
 }
 

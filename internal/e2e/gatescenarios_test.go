@@ -16,7 +16,7 @@ func TestGate_failsAScenarioThatTheChangeWeakens(t *testing.T) {
 	const pods = `load: {rate: 200, duration: 2s}
 workers: {count: 4, concurrency: %d, service: {mean: 20ms}}
 expect: {busy_machine: true}
-plan: {scenarios: [{name: day}, {name: surge, traffic: surge.csv, slo: [age<10s]}]}
+plan: {scenarios: [{name: day, rate: 5}, {name: surge, traffic: surge.csv, slo: [age<10s]}]}
 `
 	const traffic = "time_s,msg/s\n0,100\n60,%d\n120,100\n180,100\n"
 	repository := gittest.New(t, t.TempDir(), map[string]string{"pods.yaml": fmt.Sprintf(pods, 16), "surge.csv": fmt.Sprintf(traffic, 1000)})
@@ -26,7 +26,7 @@ plan: {scenarios: [{name: day}, {name: surge, traffic: surge.csv, slo: [age<10s]
 	c.dir, c.env = string(repository), append(c.env, "TMPDIR="+t.TempDir()) // with a lock of its own
 	end := spillway(t, c)
 	text := strings.Join(strings.Fields(end.stdout), " ")
-	for _, want := range []string{"FAIL pods: regression; scenario ", "the change weakens scenario surge", "Spillway-Allow: scenario surge; REASON", "plan pods.yaml --check"} {
+	for _, want := range []string{"FAIL pods: regression; scenario surge", "the change weakens scenario surge", "Spillway-Allow: scenario surge; REASON", "plan pods.yaml --check"} {
 		if end.code != 3 || !strings.Contains(text, want) {
 			t.Fatalf("exit %d, want 3 and %q in\n%s", end.code, want, end.output())
 		}

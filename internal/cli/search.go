@@ -61,8 +61,9 @@ sustained if no backlog grows, in any class or inside the service, every objecti
 message is sent, none is parked after exhausting its retries unless an objective such as parked<=10
 allows it, and the message counts match the profile's expectations. Runs at low rates, with slow
 handlers or with a rare class are extended to at most 5 minutes, unless you give --set
-load.duration. The rate doubles until one fails, up to --max-rate. A host that needs --allow-host
-needs that flag too.
+load.duration. After the first run of the built-in workers, a simulation chooses the next rates.
+Otherwise the rate rises until one fails, by a factor of four for a service. No rate exceeds
+--max-rate, which a host that needs --allow-host needs too.
 
 --for outage finds the longest survivable outage at the profile's rate, or at each of --rates. An
 outage is survived if its retries subside under load (or at least the backlog shrinks), no message

@@ -25,14 +25,14 @@ func (s *Search) Next() (value float64, more bool) {
 
 // narrowInterval returns the next value to test between low and high, which are the results of Answer. It doubles
 // or halves the value until one has held and one has failed, and then bisects at the geometric mean. A guess from
-// nearGoodput takes precedence over halving and bisecting.
+// nearGuess takes precedence over all three.
 //
 // Noise matters most at the ends of the interval, so an end whose only run was not decisive is tested again, and a
 // third time if the two runs disagree.
 func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 	noneHeld := low == 0
 	noneFailed := math.IsInf(high, 1)
-	switch guess := s.nearGoodput(low, high); {
+	switch guess := s.nearGuess(low, high); {
 	case len(s.Probes) >= s.maxProbes():
 		return 0, false
 	case len(s.Probes) == 0:
@@ -41,10 +41,10 @@ func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 		return high, true
 	case s.Max > 0 && low >= s.Max:
 		return s.retestAtMax(low, high)
-	case noneFailed:
-		return s.Clamp(low * stepFactor), true
 	case guess > 0:
 		return guess, true
+	case noneFailed:
+		return s.Clamp(low * max(stepFactor, s.leap)), true
 	case noneHeld && high > s.Min && !s.isLowerValueFutile(high):
 		return s.Clamp(high / stepFactor), true
 	case low > 0 && high/low > s.Resolution:
@@ -52,36 +52,6 @@ func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 	default:
 		return s.endToRetest(low, high)
 	}
-}
-
-// goodputFactors give the rates to try after an overload, as multiples of its goodput. They are so close
-// together that the search is over if one holds and the next fails (see rateResolution). They skip the rates within
-// about 2 % above the goodput, where a short run passes or fails by chance.
-var goodputFactors = []float64{0.99, 1.028, 1.067}
-
-// nearGoodput returns an untested rate between low and high that is near the goodput of the first
-// overloaded run, or 0. Consumers that fall behind work at their limit, so that goodput is a good
-// guess. If the guess is wrong, bisection still finds the limit.
-func (s *Search) nearGoodput(low, high float64) float64 {
-	i := slices.IndexFunc(s.Probes, func(p Probe) bool {
-		isClearOverload := p.Value >= high && p.FellBehind && p.Decisive
-		return isClearOverload && p.Goodput != nil
-	})
-	isNarrowEnough := high <= low*s.Resolution
-	if i < 0 || isNarrowEnough {
-		return 0
-	}
-
-	capacity := s.Probes[i].Goodput
-	if k := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.classCapacity != nil }); k >= 0 { // the other classes add to the goodput
-		capacity = s.Probes[k].classCapacity
-	}
-	for _, factor := range goodputFactors {
-		if rate := s.Clamp(*capacity * factor); low < rate && rate < high {
-			return rate
-		}
-	}
-	return 0
 }
 
 // futileAfter is the number of values, each half the one before, that must fail without a growing
@@ -146,17 +116,22 @@ func (s *Search) Remaining() []float64 {
 	guess.Probes = slices.Clone(s.Probes)
 	limit := s.guessLimit()
 	for value, more := guess.Next(); more; value, more = guess.Next() {
-		guess.Probes = append(guess.Probes, Probe{Value: value, Holds: value <= limit, FellBehind: value > limit})
+		p := Probe{Value: value, Holds: value <= limit, FellBehind: value > limit, Goodput: &limit}
+		p.Decisive = s.IsRate() && value*(1-decisiveGrowth) > limit
+		guess.Probes = append(guess.Probes, p)
 		ahead = append(ahead, value)
 	}
 	return ahead
 }
 
-// guessLimit guesses where the limit is. It assumes that the limit is within one step of the values
-// tested so far or, before any run, just below First.
+// guessLimit guesses where the limit is. Without a guess that fits the runs, it assumes that the limit is within one step
+// of the values tested so far or, before any run, just below First.
 func (s *Search) guessLimit() float64 {
 	low, high := s.Answer()
+	guess, _ := s.guess(high)
 	switch halfStep := math.Sqrt(stepFactor); {
+	case low < guess && guess < high:
+		return guess
 	case len(s.Probes) == 0:
 		return s.First / halfStep
 	case math.IsInf(high, 1):

@@ -8,10 +8,14 @@ import "slices"
 const maxProbesWithNoise = 2 * MaxProbes
 
 func (s *Search) maxProbes() int {
+	n := MaxProbes
 	if slices.ContainsFunc(s.Probes, Probe.failedInNoise) {
-		return maxProbesWithNoise
+		n = maxProbesWithNoise
 	}
-	return MaxProbes
+	if s.expected != nil { // a wrong model must leave as many runs as none does
+		n += len(modelFactors)
+	}
+	return n
 }
 
 func (p Probe) failedInNoise() bool { return p.Noisy && !p.Holds }

@@ -81,7 +81,10 @@ type Search struct {
 	Resolution float64 // ratio of the interval's two ends at which the search stops; above 1
 	Probes     []Probe
 
-	advice *result.Advice // set by Series.Advise
+	predict  Predictor      // nil without a model
+	expected *Expectation   // what it has said after the first run, or nil
+	leap     float64        // replaces stepFactor upwards, unless it is 0
+	advice   *result.Advice // set by Series.Advise
 }
 
 // IsRate reports whether the search is for a rate, and not for an outage.

@@ -28,6 +28,7 @@ type Series struct {
 	Dir       string              // directory of all runs, with subdirectories [load/]value/number; load only if there are several
 	// Run performs a run, or reads its stored result.
 	Run     func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
+	Predict Predictor            // for the built-in workers; may be nil
 	OnProbe func(*Search, Probe) // called for each judged run; may be nil
 	series.Reporter
 
@@ -57,6 +58,7 @@ func (s *Series) Go(ctx context.Context) error {
 		if i > 0 {
 			search.StartFrom(s.Searches[i-1])
 		}
+		s.expect(search)
 		for value, more := search.Next(); more; value, more = search.Next() {
 			s.announceRun(s.Searches[i:], value)
 			if err := s.runProbe(ctx, search, value); err != nil {
@@ -153,6 +155,9 @@ func (s *Series) runProbe(ctx context.Context, search *Search, value float64) er
 	p.Dir = filepath.ToSlash(dir)
 	p.Noisy = compare.BusyOf(r).Noisy > 0
 	search.Probes = append(search.Probes, p)
+	if search.predict != nil && len(search.Probes) == 1 {
+		search.expected = search.predict(r, search.ProfileFor, s.SLOs)
+	}
 	if s.OnProbe != nil {
 		s.OnProbe(search, p)
 	}

@@ -24,6 +24,7 @@ func Run(ctx context.Context, rn *experiment.Runner, s *search.Series) error {
 	s.Run = func(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
 		return runProbe(ctx, rn, job)
 	}
+	s.Predict = Predict
 	s.Reporter = rn.Panel.Reporter()
 	s.OnProbe = func(of *search.Search, p search.Probe) { s.Logf("%s", searchdoc.Progress(of, p)) }
 	err := experiment.SeriesError(ctx, searchError(s.Go(ctx)), s.Dir)

@@ -15,7 +15,7 @@ func TestSetsForTiers_areValidOnEveryBroker(t *testing.T) {
 		for _, text := range texts {
 			sets = append(sets, must.Get(profile.ParseSet(text))(t))
 		}
-		return profile.Parse(profile.Source{Data: []byte("load: {rate: 10}")}, sets)
+		return profile.Parse(profile.Source{Data: []byte("load: {rate: 10, duration: 5s}")}, sets)
 	}
 
 	for _, broker := range [][]string{{"broker=rabbitmq"}, {"broker=jetstream"}, {"broker=sqs"}, {"broker=kafka", "kafka.group=share"}} {

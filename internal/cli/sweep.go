@@ -67,10 +67,11 @@ settings must do well under each of its values. load.publishers, load.confirm_wi
 load.catch_up are not conditions: they are tuned like any other setting.
 
 In a final round, the best combination runs in pairs against the second best, or against the
-cheapest one with an equal score. A tie goes to the cheaper one: fewer workers, handlers or
-prefetched messages, or else fewer deliveries, fewer commits or less memory. A tie in prefetch or
-concurrency is followed by a run of each finalist at 3 times the rate, or at --max-rate, which a
-remote host needs. The cheaper one wins only if its capacity is at least 1.5 times the rate.
+cheapest one with an equal score. There is no final if all runs of the two were already alike. A tie
+goes to the cheaper one: fewer workers, handlers or prefetched messages, or else fewer deliveries,
+fewer commits or less memory. A tie in prefetch or concurrency is followed by a run of each finalist
+at 3 times the rate, or at --max-rate, which a remote host needs. The cheaper one wins only if its
+capacity is at least 1.5 times the rate.
 
 With a threshold on latency or age, arrivals are random unless load.arrivals is stated.
 

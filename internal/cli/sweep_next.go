@@ -21,7 +21,7 @@ func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine,
 	decision, cell := report.Decision()
 	again := typed.withFlag("out", s.Dir).withoutFlags("budget")
 	needsMorePairs := decision == sweep.Undecided && !report.Broken()
-	needsFinal := needsMorePairs && !report.Choice.HasFinalPairs()
+	needsFinal := needsMorePairs && !report.Choice.HasComparison()
 	moreRunsAreFutile := report.NothingActed() || report.BothLackHeadroom()
 	switch {
 	case decision == sweep.Recommended:

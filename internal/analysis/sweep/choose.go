@@ -24,8 +24,10 @@ type Choice struct {
 // HasRunnerUp reports whether there are two settings for a final. c may be nil.
 func (c *Choice) HasRunnerUp() bool { return c != nil && c.RunnerUp != nil }
 
-// HasFinalPairs reports whether the final has run, and had a valid pair of runs.
-func (c *Choice) HasFinalPairs() bool { return c.Final != nil && c.Final.Pairs > 0 }
+// HasComparison reports whether the final had a valid pair of runs, or needed none.
+func (c *Choice) HasComparison() bool {
+	return c.Final != nil && (c.Final.Pairs > 0 || c.Final.IsTiedInRounds)
+}
 
 // Finalists returns the best cell, followed by the runner-up if there is one.
 func (c *Choice) Finalists() []int {

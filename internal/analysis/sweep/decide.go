@@ -24,6 +24,8 @@ type Final struct {
 	Warnings     []string       `json:"warnings"`
 	MainWarnings []string       `json:"main_warnings,omitempty"` // the Warnings for a screen
 	Tie          *Tie           `json:"tie"`                     // null unless the final found no difference
+	// IsTiedInRounds means that no pair was run, since the runs of the rounds were alike. Ratio and P then say nothing.
+	IsTiedInRounds bool `json:"tied_in_rounds,omitempty"`
 
 	equivalent bool                // every difference is shown to be within tolerance
 	comparison *compare.Comparison // nil in a report that was read

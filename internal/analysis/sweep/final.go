@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 )
 
@@ -18,6 +19,9 @@ const finalPasses = 2
 // runFinal compares the two finalists, and measures their capacities if a tie depends on them.
 func (s *Series) runFinal(ctx context.Context, report *Report) error {
 	choice := report.Choice
+	if s.StopEarly && report.isTiedInRounds() {
+		return s.tieWithoutFinal(ctx, report)
+	}
 	if err := s.runFinalPairs(ctx, report); err != nil {
 		return err
 	}
@@ -32,6 +36,19 @@ func (s *Series) runFinal(ctx context.Context, report *Report) error {
 		return err
 	}
 	choice.Final.Tie = report.findTie(choice.Final.comparison)
+	return nil
+}
+
+// tieWithoutFinal ends a sweep whose rounds have shown that the finalists are alike.
+func (s *Series) tieWithoutFinal(ctx context.Context, report *Report) error {
+	final := &Final{Ratio: stats.Exactly(1), P: 1, Missed: []int{}, Warnings: []string{}, IsTiedInRounds: true}
+	report.Choice.Final = final
+	if report.finalistsDifferInCapacity() {
+		if err := s.measureCapacities(ctx, report); err != nil {
+			return err
+		}
+	}
+	final.Tie = report.breakTie()
 	return nil
 }
 

@@ -18,6 +18,9 @@ func TestFinal_pairSharesANewSeed(t *testing.T) {
 	seeds := map[string][]uint64{} // by pair
 	s, _ := sweeptest.SeriesOf(t, prefetch, func(job sweep.Job) *result.Result {
 		r := sweeptest.Measured(500, 20, 1)
+		if strings.HasSuffix(job.Dir, "cells/01/01") { // the rounds differ, so a final is needed
+			r = sweeptest.Measured(500, 24, 1)
+		}
 		if pair := filepath.Base(job.Dir); strings.Contains(job.Dir, "final") && !strings.Contains(job.Dir, "capacity") {
 			seeds[pair] = append(seeds[pair], job.PairSeed)
 			if pair == "02" && len(seeds[pair]) == 1 { // the pair is repeated

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/series"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -35,14 +36,16 @@ type Series struct {
 	// FreshBroker says that each run has a restarted broker, so that its resident size is that of the run.
 	FreshBroker bool
 	// Run performs a run, or reads its stored result.
-	Run func(ctx context.Context, job Job) (*result.Result, error)
+	Run      func(ctx context.Context, job Job) (*result.Result, error)
+	Simulate Simulator // may be nil
 	series.Reporter
 
-	pace       *Pace
-	start      time.Time
-	runs       int  // number of runs so far
-	leader     *int // the first cell that kept up with the load, or nil; others may then end early if they fall behind
-	runsInFull bool // no run may end early
+	pace        *Pace
+	start       time.Time
+	simulations model.Memo[simulation, *result.Result]
+	runs        int  // number of runs so far
+	leader      *int // the first cell that kept up with the load, or nil; others may then end early if they fall behind
+	runsInFull  bool // no run may end early
 }
 
 // Job is one run of a series.
@@ -143,7 +146,9 @@ func (s *Series) runRounds(ctx context.Context) (*Report, error) {
 	for len(steps) > 0 {
 		step := steps[0]
 		if s.StopEarly && step.Round > round { // before each new round, drop the cells that can no longer win
-			behind = NewReport(s.Name, s.Axes, round, s.Cells, runs, behind).Behind()
+			soFar := NewReport(s.Name, s.Axes, round, s.Cells, runs, behind)
+			behind = soFar.Behind()
+			s.behindByModel(soFar, behind)
 			round = step.Round
 			steps = slices.DeleteFunc(steps, func(later Step) bool { return behind[later.Cell] })
 			continue

@@ -27,8 +27,10 @@ func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
 			return sweeptest.Measured(1500, 20, 1)
 		case strings.Contains(job.Dir, "final"):
 			return sweeptest.Measured(500, 20, 1)
+		case filepath.Base(job.Dir) == "01": // the rounds differ, so a final is needed
+			return sweeptest.Measured(500, 17+float64(job.Cell), 1)
 		default:
-			return sweeptest.Measured(500, 20+float64(job.Cell), 1)
+			return sweeptest.Measured(500, 23+float64(job.Cell), 1)
 		}
 	})
 	for _, p := range s.Profiles {

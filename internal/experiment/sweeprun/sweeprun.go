@@ -13,6 +13,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/experiment"
 	"spillway/internal/loader"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/result"
@@ -100,6 +101,7 @@ func Run(ctx context.Context, rn *experiment.Runner, s *sweep.Series) (*sweep.Re
 	rn.RestartsBroker = s.FreshBroker
 	s.MaxRate = rn.Ceiling.MaxRate
 	s.NoOverload = rn.Ceiling.NeedsMaxRate()
+	s.Simulate = workermodel.PredictFrom
 	s.Reporter = rn.Panel.Reporter()
 	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
 		rn.PairSeed = job.PairSeed

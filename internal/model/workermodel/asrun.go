@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/model"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/settings"
 	"spillway/loadgen/arrival"
 )
@@ -109,4 +110,25 @@ func simulateAsRun(m *Model, how model.Case) (f *Forecast, err error) {
 		}
 	}
 	return f, nil
+}
+
+// PredictFrom returns the result that a run of another profile would have on the servers of a measured run, with its seed. It
+// returns nil if the simulation lacks something of that profile.
+func PredictFrom(measured model.Run, p *profile.Profile) *result.Result {
+	if p.Service.Configured() || len(model.IgnoredKeys(p, measured.Profile)) > 0 {
+		return nil
+	}
+	c, err := Calibrate([]model.Run{measured})
+	if err != nil {
+		return nil
+	}
+	m, err := OfRun(model.Run{Result: measured.Result, Profile: p}, nil, c)
+	if err != nil {
+		return nil
+	}
+	f, err := Repeat(m)
+	if err != nil || len(f.Missing) > 0 {
+		return nil
+	}
+	return f.Result
 }

@@ -28,7 +28,7 @@ func confidenceText(a answer) string {
 	}
 
 	switch c := a.Choice; {
-	case c.HasRunnerUp() && !c.HasFinalPairs():
+	case c.HasRunnerUp() && !c.HasComparison():
 		return text + "; the final had no valid pair of runs, so the order of the finalists may be chance"
 	case a.decision != sweep.Recommended:
 		return text + "; " + cellsText(a.best) + " leads, but that may be chance"
@@ -59,8 +59,12 @@ func tieText(r *sweep.Report, tie *sweep.Tie) string {
 // finalText describes the paired comparison of the two finalists, or returns "" if it had no valid pair.
 func finalText(r *sweep.Report) string {
 	c := r.Choice
-	if !c.HasRunnerUp() || !c.HasFinalPairs() {
+	if !c.HasRunnerUp() || !c.HasComparison() {
 		return ""
+	}
+
+	if c.Final.IsTiedInRounds {
+		return "none was needed, since all runs of " + cellsText(c.Best) + " and of " + cellsText(*c.RunnerUp) + " were alike"
 	}
 
 	ratio := c.Final.Ratio

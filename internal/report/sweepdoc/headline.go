@@ -141,7 +141,7 @@ func contrastText(r *sweep.Report, cell, other int) string {
 // undecidedSuffix says why neither finalist is recommended, or returns "" if there was no final.
 func undecidedSuffix(r *sweep.Report) string {
 	switch {
-	case !r.Choice.HasFinalPairs() || r.Broken(): // brokenSuffix has the reason
+	case !r.Choice.HasComparison() || r.Broken(): // brokenSuffix has the reason
 		return ""
 	case len(r.Choice.Final.Missed) > 0:
 		return "; one failed the profile's checks"

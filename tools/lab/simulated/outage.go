@@ -47,7 +47,7 @@ func (s survivor) find(source *rand.Rand) (Verdict, int, error) {
 	p.Topology.Jitter = false
 	fault := profile.Fault{Kind: profile.FaultPostgresStop, For: search.ShortestOutage + time.Duration(source.Int64N(int64(longestOutage-search.ShortestOutage)))}
 	asked := search.ForOutage(search.Outage{Profile: p, Fault: fault}, longestOutage)
-	if err := runSearch(asked, source); err != nil {
+	if err := runSearch(asked, nil, source); err != nil {
 		return Undecided, 0, err
 	}
 	low, high := asked.Answer()

@@ -47,7 +47,7 @@ func (s searchedSystem) limit(p *profile.Profile) float64 {
 	return float64(s.handlers) / (s.serviceTime + databaseTime).Seconds() / queueing.Amplification(s.transientShare, p.Retry.Attempts)
 }
 
-// find searches for the limit, from a rate up to four times too high or too low.
+// find searches for the limit, from a rate up to four times too high or too low. One model in four errs by up to half.
 func (s searchedSystem) find(source *rand.Rand) (Verdict, int, error) {
 	p, err := s.profile()
 	if err != nil {
@@ -56,7 +56,14 @@ func (s searchedSystem) find(source *rand.Rand) (Verdict, int, error) {
 	limit := s.limit(p)
 	p.Load.Rate = limit * (0.25 + 3.75*source.Float64())
 	asked := search.ForRate(p, search.Fixed{})
-	if err := runSearch(asked, source); err != nil {
+	expected := limit * (1 + 0.03*source.NormFloat64())
+	if isModelWrong := source.IntN(4) == 0; isModelWrong {
+		expected = limit * (0.5 + source.Float64())
+	}
+	predict := func(*result.Result, func(float64) *profile.Profile, []profile.Threshold) *search.Expectation {
+		return &search.Expectation{Capacity: expected, Limit: expected}
+	}
+	if err := runSearch(asked, predict, source); err != nil {
 		return Undecided, 0, err
 	}
 	if low, _ := asked.Answer(); low > limit*tolerance || low < limit/tolerance {
@@ -65,9 +72,9 @@ func (s searchedSystem) find(source *rand.Rand) (Verdict, int, error) {
 	return Right, len(asked.Probes), nil
 }
 
-// runSearch runs a search on a simulated machine whose speed varies between runs.
-func runSearch(asked *search.Search, source *rand.Rand) error {
-	series := search.Series{Searches: []*search.Search{asked}, Run: func(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
+// runSearch runs a search on a simulated machine whose speed varies between runs. predict may be nil.
+func runSearch(asked *search.Search, predict search.Predictor, source *rand.Rand) error {
+	series := search.Series{Searches: []*search.Search{asked}, Predict: predict, Run: func(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
 		try := asked.ProfileFor(job.Value)
 		try.Seed = source.Uint64()
 		speed := 1 + noiseSpeed*source.NormFloat64()

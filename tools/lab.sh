@@ -53,6 +53,14 @@ speed() {
 	measure "$usual,prometheus"
 }
 
+# other_build puts the source and the program of the revision FROM, by default the last commit, into bin/other.
+other_build() {
+	rm -rf bin/other
+	mkdir -p bin/other
+	git archive "${FROM:-HEAD}" | tar -x -C bin/other
+	go build -C bin/other -buildvcs=false -o bin/spillway ./cmd/spillway
+}
+
 frameworks() {
 	tools/test-needs.sh pip npm mvn javac
 	tools/examples.sh build spring celery dramatiq nestjs watermill
@@ -158,6 +166,9 @@ run_study() {
 		speed ;;
 	vulnerabilities) ## the known vulnerabilities that the code reaches
 		tools/vuln.sh ;;
+	waits) ## the time and memory of each command, against another build: 40 minutes, within BUDGET (FROM=revision ONLY=search)
+		other_build
+		measure "$every_service" ;;
 	workflows) ## the example workflows, as GitHub and GitLab run them: 25 minutes
 		study_tests docs TestAWorkflow -v ;;
 	*)

@@ -2,7 +2,7 @@
 // plan. It also compares retry strategies and brokers.
 //
 // Each command writes a table to docs/design/evidence.md, except brokers, which writes to
-// docs/reference/brokers.md, and calibrate and installed, which only print. Lab starts no server: it
+// docs/reference/brokers.md, and calibrate, installed and waits, which only print. Lab starts no server: it
 // uses a running stack. An interrupted command resumes when it is called again. One that leaves out
 // cases, for -only or -budget, writes no page, except that speed with -only replaces its rows.
 //
@@ -59,7 +59,7 @@ func main() {
 }
 
 var (
-	errUsage   = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|plan-service|plan-verified|retries|search|speed [-only NAME,NAME] [-budget TIME] [-again] [-pairs N] [-o DIR] [-seed N] [-servers]")
+	errUsage   = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|plan-service|plan-verified|retries|search|speed|waits [-only NAME,NAME] [-budget TIME] [-again] [-pairs N] [-o DIR] [-seed N] [-servers]")
 	errNoMatch = errors.New("-only matches none of these names")
 	errStopped = errors.New("interrupted: run the same command to resume")
 	errMissed  = errors.New("a target was missed or is undecided: see the table")
@@ -69,6 +69,7 @@ func run(ctx context.Context, args []string) error {
 	commands := map[string]command{
 		"answers": checkAnswers, "bottlenecks": checkBottlenecks, "brokers": brokers, "calibrate": calibrateMeasures, "gate": checkGates, "installed": installedServers, "memory": memory, "plan": checkPlans,
 		"plan-drawn": checkRandomPlans, "plan-service": checkServicePlans, "plan-verified": checkVerifiedPlans, "retries": retries, "search": checkSearches, "speed": speed,
+		"waits": checkWaits,
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
 		return errUsage

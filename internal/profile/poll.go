@@ -60,8 +60,8 @@ func (p *Profile) SetForLongCall(call time.Duration) string {
 	switch {
 	case p.Broker == BrokerRabbitMQ:
 		return "topology.consumer_timeout=" + limit.String()
-	case p.SQS.FixedVisibility:
-		return "sqs.fixed_visibility=false"
+	case p.SQS.FixedVisibility: // an extension needs a handler's timeout within the visibility timeout, which this call exceeds
+		return "workers.heartbeat=" + ceilSecond(limit/LeaseOf(1)).String()
 	default:
 		return "workers.poll.max_interval=" + limit.String()
 	}

@@ -69,6 +69,20 @@ func LongestCall(m *Model) time.Duration {
 	return min(slices.Max(times), m.Profile.Workers.HandlerTimeout)
 }
 
+// CallBeyondHandlerTimeout returns how long the longest call would take without the handler's timeout. It returns 0 unless
+// that timeout ends at least a share of the calls of a class.
+func CallBeyondHandlerTimeout(m *Model, least float64) time.Duration {
+	timesOut := func(class profile.Workers) bool {
+		_, share := m.usualCall(&class)
+		return share >= least
+	}
+	times, err := handlerTimes(m)
+	if err != nil || !slices.ContainsFunc(m.Profile.WorkersByClass(), timesOut) {
+		return 0
+	}
+	return slices.Max(times) + model.Seconds(batchWorkTime(m.Profile))
+}
+
 // missedByOverdue returns a miss for what the formula does not see, such as an open breaker or a handler that sleeps.
 func missedByOverdue(m *Model, f *Forecast) []model.Miss {
 	overdue := f.FirstRun.Overdue

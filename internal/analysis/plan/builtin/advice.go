@@ -113,20 +113,17 @@ func addChanges(advice *result.Advice, run model.Run, objectives []profile.Thres
 		return err
 	}
 
-	fix := fixOfMistake(run)
+	fix := fixOfMistake(run, q.current)
 	changes, err := findChanges(q, fix)
-	foundNothing := len(changes) == 0 && err == nil
-	if (foundNothing && len(run.Result.Thresholds) > 0 && ranOutOfRetries(run.Result)) || overrulesAttempts(run, changes) {
+	if (errors.Is(err, errNothingFound) && len(run.Result.Thresholds) > 0 && ranOutOfRetries(run.Result)) || overrulesAttempts(run, changes) {
 		workermodel.AllowParked(q.current) // the thresholds come first
 		withParked, searchErr := findChanges(q, fix)
 		changes, err = append(withParked, changes...), searchErr
 	}
 
 	switch {
-	case len(changes) == 0 && err != nil:
-		return err
 	case len(changes) == 0:
-		return errNothingFound
+		return err
 	case len(changes[0].sets) == 0 && (run.Result.Verdict != result.Pass || run.Result.FellBehind()):
 		return errOnlyRunMiss
 	case len(changes[0].sets) == 0:

@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -72,6 +73,7 @@ func (c *change) handlers() int { return c.solution.Profile.TotalHandlers() }
 
 // findChanges returns the solutions of a run's question and of its offers, each with the fix of a mistake: those with the fewest
 // handlers first, and then those with the fewest keys. After an error, it returns the solutions of the searches that have ended.
+// Without any, the error wraps errNothingFound.
 func findChanges(ofRun *question, fix offer) (changes []change, err error) {
 	fixed, err := model.WithSets(ofRun.original, fix.sets)
 	if err != nil {
@@ -107,5 +109,21 @@ func findChanges(ofRun *question, fix offer) (changes []change, err error) {
 	}
 
 	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Or(a.handlers()-b.handlers(), a.keys()-b.keys()) })
+	if len(changes) == 0 && err == nil {
+		err = nothingFound(s)
+	}
 	return changes, err
+}
+
+// nothingFound returns errNothingFound with what the closest settings of a search still miss.
+func nothingFound(s *solve.Search) error {
+	closest, err := s.Choice()
+	if err != nil { // the events are used up
+		return errNothingFound
+	}
+	v, err := s.Verdict(closest.Settings, model.Final)
+	if err != nil || v.IsMet() {
+		return errNothingFound
+	}
+	return fmt.Errorf("%w; at best, %s", errNothingFound, plan.MissText(&v.Misses[0]))
 }

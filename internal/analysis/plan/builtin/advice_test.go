@@ -76,12 +76,12 @@ func TestAdvise_saysWhenItDoesNotSimulate(t *testing.T) {
 		sets   []string
 		change func(*result.Result)
 	}{
-		"ignores workers.scale":      {sets: []string{"workers.scale.most=4"}},
-		"ignores the fault":          {sets: []string{"faults=[{kind: broker.kill, from: 1s, for: 1s}]"}},
-		"no setting that is enough":  {sets: []string{"workers.service.quota=5"}},
-		"too large":                  {sets: []string{"load.rate=200000", "load.duration=5s", "workers.count=8", "workers.concurrency=1000", "workers.prefetch=1000"}},
-		"does not have the limit":    {change: func(r *result.Result) { r.Bottleneck.Name = result.BottleneckDatabase }},
-		"p99, and the run 2 min 0 s": {change: func(r *result.Result) { r.Latency.Sojourn.P99 = 120 }},
+		"ignores workers.scale":                       {sets: []string{"workers.scale.most=4"}},
+		"ignores the fault":                           {sets: []string{"faults=[{kind: broker.kill, from: 1s, for: 1s}]"}},
+		"limit of workers.service.quota=5 is 5 msg/s": {sets: []string{"workers.service.quota=5"}},
+		"too large":                                   {sets: []string{"load.rate=200000", "load.duration=5s", "workers.count=8", "workers.concurrency=1000", "workers.prefetch=1000"}},
+		"does not have the limit":                     {change: func(r *result.Result) { r.Bottleneck.Name = result.BottleneckDatabase }},
+		"p99, and the run 2 min 0 s":                  {change: func(r *result.Result) { r.Latency.Sojourn.P99 = 120 }},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
@@ -146,6 +146,19 @@ func TestAdvise_includesTheFixOfAMistake(t *testing.T) {
 				t.Errorf("%v gives %+v", advice.Change.Set, after.Thresholds)
 			}
 		})
+	}
+}
+
+func TestAdvise_raisesAHandlerTimeoutThatTheCallsExceed(t *testing.T) {
+	t.Parallel()
+	for want, sets := range map[string][]string{
+		"workers.handler_timeout=3s": {"workers.service.mean=100ms", "workers.batch={size: 10, per_message: 130ms}", "load.backlog=300"},
+		"workers.handler_timeout=4s": {"workers.service.mean=1500ms"},
+	} {
+		p := oneHandler(t, append(sets, "load.rate=5", "workers.concurrency=16", "workers.prefetch=160", "workers.handler_timeout=1s", `thresholds=["parked=0"]`)...)
+		if advice := builtin.Advise(plantest.SimulatedRun(t, p)); advice.Change == nil || !slices.Equal(advice.Change.Set, []string{want}) {
+			t.Errorf("want %s, and the advice is %+v with %+v", want, advice, advice.Change)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"strings"
+	"time"
 
 	"spillway/internal/model"
 	"spillway/internal/model/workermodel"
@@ -13,9 +14,11 @@ import (
 
 // fixOfMistake returns the offer that every change for a run includes, since a diagnosis has shown the harm without it. A
 // broker's timeout needs none: no search accepts settings at which it strikes.
-func fixOfMistake(run model.Run) offer {
+func fixOfMistake(run model.Run, m *workermodel.Model) offer {
 	r, p := run.Result, run.Profile
-	switch tiers := offerTiers(p); {
+	switch tiers, timeout := offerTiers(p), offerLongerHandlerTimeout(m, mostCalls); {
+	case len(timeout) > 0 && ranOutOfRetries(r):
+		return timeout[0]
 	case r.LoopingClass(p) != "":
 		return offer{sets: []string{profile.SetForFewAttempts}, words: []string{"allow only " + valueOf(profile.SetForFewAttempts) + " attempts"}}
 	case len(tiers) > 0 && r.HasFinding(result.CodeRequeueLoop, result.CodeHeadOfLineBlocking):
@@ -47,9 +50,25 @@ func offerLongerTimeout(a *obstacle) []offer {
 
 	set := a.Profile.SetForLongCall(call)
 	if a.Profile.SQS.FixedVisibility {
-		return offerSet("extend the visibility while a call lasts", "%s", set)
+		return offerSet("raise the visibility timeout to three heartbeats of "+valueOf(set), "%s", set)
 	}
 	return offerSet("raise "+name+" to "+valueOf(set), "%s", set)
+}
+
+// The shares of the calls that time out, from which a longer timeout is offered, and from which no other change is.
+const (
+	someCalls = 0.01
+	mostCalls = 0.5
+)
+
+// offerLongerHandlerTimeout applies if a share of the calls time out by their own length, and not by a wait or a fault.
+func offerLongerHandlerTimeout(m *workermodel.Model, share float64) []offer {
+	call := workermodel.CallBeyondHandlerTimeout(m, share)
+	if call == 0 {
+		return nil
+	}
+	timeout := (2*call + time.Second).Truncate(time.Second).String()
+	return offerSet("raise the handler's timeout to "+timeout, "workers.handler_timeout=%s", timeout)
 }
 
 // offerOf returns an offer whose settings have no words yet.

@@ -258,6 +258,7 @@ func offerShorterOutage(a *obstacle) []offer {
 func offersOf(q *question, s *solve.Search) (offers []offer) {
 	byRemedy := map[solve.Remedy]func(*obstacle) []offer{
 		solve.LongerTimeout:          offerLongerTimeout,
+		solve.LongerHandlerTimeout:   func(a *obstacle) []offer { return offerLongerHandlerTimeout(a.Model, someCalls) },
 		solve.RetriesInTiers:         func(a *obstacle) []offer { return offerTiers(a.question.original) },
 		solve.Priority:               offerPriority,
 		solve.OwnQueue:               offerOwnQueue,

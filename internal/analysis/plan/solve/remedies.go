@@ -30,6 +30,7 @@ const (
 	HigherConcurrency
 	ShorterLinger
 	LongerTimeout
+	LongerHandlerTimeout
 	Priority
 	OwnQueue
 	HigherRateLimit
@@ -73,6 +74,7 @@ var table = [...]struct {
 	HigherConcurrency:      {key: model.ConcurrencyKey, usage: kept, isCalledFor: model.Evidence.WaitsForAHandler},
 	ShorterLinger:          {key: model.LingerKey, usage: kept, isCalledFor: waitsIn(sim.InLinger)},
 	LongerTimeout:          {usage: offered, isCalledFor: outlastsTimeout},
+	LongerHandlerTimeout:   {usage: offered, isCalledFor: isAbout(model.AboutParking)},
 	Priority:               {usage: offered, isCalledFor: waitsBehindCalls},
 	OwnQueue:               {usage: offered, isCalledFor: model.Evidence.WaitsBehindRival},
 	HigherRateLimit:        {usage: offered, isCalledFor: waitsIn(sim.AtRateLimit)},

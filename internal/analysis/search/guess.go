@@ -27,11 +27,12 @@ var (
 )
 
 const (
-	// maxLeap limits the factor from a rate that held to a guess, since a model knows no limit of the servers that no run has reached.
-	maxLeap = 32
-	// serviceLeap is the factor between the rates of a user's service until one fails. That run ends early, and how fast the
-	// service works off its short backlog gives the guess.
-	serviceLeap = 4
+	// maxLeap is the factor from a rate that held to the next, if that lies above easyRate: a model knows no limit of the
+	// servers that no run has reached. A user's service takes such leaps until a rate fails. That run ends early, and how
+	// fast the service works off its short backlog gives the guess.
+	maxLeap = 4
+	// easyRate is what the servers carry on a small machine, in messages per second.
+	easyRate = 1000
 )
 
 // guess returns where the limit is expected, and the factors to try around it, or none.
@@ -76,7 +77,7 @@ func (s *Search) nearGuess(low, high float64) float64 {
 	for _, factor := range factors {
 		rate := guess * factor
 		if low > 0 {
-			rate = min(rate, maxLeap*low)
+			rate = min(rate, max(easyRate, maxLeap*low))
 		}
 		if rate = s.Clamp(rate); low < rate && rate < high {
 			return rate
@@ -91,7 +92,7 @@ func (s *Series) expect(search *Search) {
 	switch {
 	case !isRate:
 	case goal.Profile.Service.Configured() && s.StopEarly:
-		search.leap = serviceLeap
+		search.leap = maxLeap
 	case !goal.Profile.Service.Configured():
 		search.predict = s.Predict
 	}

@@ -49,7 +49,7 @@ func TestAGuessChangesOnlyTheNumberOfRuns(t *testing.T) {
 			if low, high := s.Answer(); low > 1.011*limit || high < limit || high/low > s.Resolution {
 				t.Fatalf("from %v, with a model that errs by %v: a limit of %v is found between %v and %v", first, modelError, limit, low, high)
 			}
-			if modelError != 1 {
+			if isOneLeap := limit <= max(1000, 4*first); modelError != 1 || !isOneLeap {
 				continue
 			}
 			for _, total := range announced {

@@ -150,3 +150,8 @@ type MemoryLimit struct {
 	BlockedAtBacklog *int64 `json:"blocked_at_backlog"`
 	AlarmAtEnd       *bool  `json:"alarm_at_end"` // after the drain; null if the broker did not say
 }
+
+// MostFailuresTimedOut reports whether the handler's timeout ended most attempts that were retried or parked.
+func (r *Result) MostFailuresTimedOut() bool {
+	return r.Errors != nil && 2*OrZero(r.Errors.TimedOut) > r.Messages.RetriesScheduled+r.Messages.Parked
+}

@@ -168,7 +168,7 @@ func attemptsFix(r *result.Result, p *profile.Profile) string {
 func lastingFailureFix(r *result.Result, p *profile.Profile) string {
 	w := &p.Workers
 	fail := p.WorstFail()
-	mostTimedOut := r.Errors != nil && 2*result.OrZero(r.Errors.TimedOut) > r.Messages.RetriesScheduled+r.Messages.Parked
+	mostTimedOut := r.MostFailuresTimedOut()
 	retriesPoison := fail.Permanent > 0 && w.Batch.Size > 0 && w.Batch.OnFailure != profile.FailEach // the whole call fails, which is transient
 
 	switch {
@@ -177,7 +177,7 @@ func lastingFailureFix(r *result.Result, p *profile.Profile) string {
 	case mostTimedOut && r.Utilization != nil && result.OrZero(r.Utilization.PoolWait) > 0.5:
 		return "most failures were timeouts in the wait for a database connection, so enlarge the pool, or use fewer handlers"
 	case mostTimedOut:
-		return "most failures were timeouts, so make an attempt faster than workers.handler_timeout of " + result.DurationText(w.HandlerTimeout.Seconds())
+		return "most failures were timeouts, so make an attempt faster than workers.handler_timeout of " + result.DurationText(w.HandlerTimeout.Seconds()) + ", or raise that"
 	case retriesPoison && fail.Transient == 0:
 		return "no retry helps a poison message (fail.permanent), and workers.batch.on_failure=" + profile.FailEach + " parks it at once"
 	default:

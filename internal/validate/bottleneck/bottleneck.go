@@ -113,7 +113,7 @@ func unclearBottleneck(evidence, advice string) *result.Bottleneck {
 // applyRules applies the rules of each path on which messages waited. unexplained names a path that no rule fits
 // although it must have a limit: it has the main wait, or the load is a closed loop, which always saturates something.
 func (r *run) applyRules() (found []*finding, unexplained string) {
-	if f := cmp.Or(heldTooLong(r), quota(r), metastableRetries(r), brokerTimer(r)); f != nil { // work is repeated, so the stages are unreliable
+	if f := cmp.Or(heldTooLong(r), quota(r), callsTimeOut(r), metastableRetries(r), brokerTimer(r)); f != nil { // work is repeated, so the stages are unreliable
 		return []*finding{f}, ""
 	}
 	retryDelay := r.wait.retry

@@ -150,6 +150,9 @@ func TestFind(t *testing.T) {
 		"handlers that sleep until the retry": {"topology.strategy=sleep", []change{queued(1, 0.01), halfFail, func(r *result.Result) {
 			r.Utilization.Retries, r.Stages.RetryDelay = new(0.9), new(2.0)
 		}}, "retries", "topology.strategy=ttl-tiers", "sleeping between attempts"},
+		"calls beyond the handler's timeout": {"workers.service.mean=1400ms workers.handler_timeout=1s", []change{queued(1, 1), halfFail, func(r *result.Result) {
+			r.Errors = &result.Errors{TimedOut: &r.Messages.RetriesScheduled}
+		}}, "retries", "workers.handler_timeout=3s", "A call takes 1.40 s on average"},
 		"messages that never finished": {"", []change{finding(result.CodeFellBehind), func(r *result.Result) {
 			r.Messages.Offered, r.Messages.QueuedAtEnd, r.Messages.Queues = 2000, 1000, []result.QueueAtEnd{{Name: "tier", Role: result.RoleRetry, Messages: 1000}}
 		}}, "unclear", "", "never finished: 1,000 in tier (retry)"},

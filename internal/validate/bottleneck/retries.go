@@ -2,6 +2,7 @@ package bottleneck
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -28,6 +29,21 @@ func metastableRetries(r *run) *finding {
 	return &finding{
 		names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
 		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and throughput did not recover after the fault.", percentText(r.retriedShare)),
+	}
+}
+
+// callsTimeOut applies if most attempts of the built-in workers time out, since their own work takes too long. With
+// classes, the calls of one may hang, and a longer timeout would then take the handlers from the others.
+func callsTimeOut(r *run) *finding {
+	timeout := r.profile.Workers.HandlerTimeout.Seconds()
+	if r.profile.Service.Configured() || len(r.profile.Load.Classes) > 0 || !r.result.MostFailuresTimedOut() || r.callWork() < timeout {
+		return nil
+	}
+	a := advice{text: "Give a call more time, or less work."}
+	a.addSetting("workers.handler_timeout", profileDuration(math.Floor(2*r.callWork()+1)))
+	return &finding{
+		names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
+		evidence: fmt.Sprintf("A call takes %s on average, and the handler's timeout ends it after %s.", formatSeconds(r.callWork()), formatSeconds(timeout)),
 	}
 }
 

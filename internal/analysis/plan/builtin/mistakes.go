@@ -17,7 +17,7 @@ import (
 func fixOfMistake(run model.Run, m *workermodel.Model) offer {
 	r, p := run.Result, run.Profile
 	switch tiers, timeout := offerTiers(p), offerLongerHandlerTimeout(m, mostCalls); {
-	case len(timeout) > 0 && ranOutOfRetries(r):
+	case len(timeout) > 0 && ranOutOfRetries(r) && len(p.Load.Classes) == 0: // the calls of one class may hang
 		return timeout[0]
 	case r.LoopingClass(p) != "":
 		return offer{sets: []string{profile.SetForFewAttempts}, words: []string{"allow only " + valueOf(profile.SetForFewAttempts) + " attempts"}}

@@ -35,3 +35,30 @@ plan: {scenarios: [{name: day, rate: 5}, {name: surge, traffic: surge.csv, slo: 
 		t.Errorf("a pair was run:\n%s", end.stderr)
 	}
 }
+
+// The peak needs 20 handlers.
+func TestGate_judgesTheTrafficThatItsBaselineHasKept(t *testing.T) {
+	t.Parallel()
+	const pods = `load: {rate: 200, duration: 2s}
+workers: {count: 4, concurrency: %d, service: {mean: 20ms}}
+expect: {busy_machine: true}
+plan: {scenarios: [{name: surge, traffic: surge.csv, slo: [age<10s]}]}
+`
+	const traffic = "time_s,msg/s\n0,100\n60,%d\n120,100\n180,100\n"
+	dir := gittest.New(t, t.TempDir(), map[string]string{"pods.yaml": fmt.Sprintf(pods, 16), "surge.csv": fmt.Sprintf(traffic, 1000)})
+	servers, lock := sharedServers(t), "TMPDIR="+t.TempDir()
+	gate := func(flags ...string) (code int, output string) {
+		c := servers.call(append([]string{"gate", "pods.yaml", "--baseline", "baseline"}, flags...)...)
+		c.dir, c.env = string(dir), append(c.env, lock)
+		end := spillway(t, c)
+		return end.code, strings.Join(strings.Fields(end.output()), " ")
+	}
+
+	if code, output := gate("--accept", "the first", "--pairs", "4"); code != 0 {
+		t.Fatalf("exit %d:\n%s", code, output)
+	}
+	dir.Write(t, map[string]string{"pods.yaml": fmt.Sprintf(pods, 3), "surge.csv": fmt.Sprintf(traffic, 100)})
+	if code, output := gate(); code != 3 || !strings.Contains(output, "regression; scenario surge") {
+		t.Errorf("exit %d, want 3 for the baseline's surge:\n%s", code, output)
+	}
+}

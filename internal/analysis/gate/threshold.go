@@ -12,7 +12,7 @@ import (
 // thresholdChecks evaluates the candidate's thresholds, and each other check that it failed, in the
 // runs of both sides.
 //
-// A threshold without samples is invalid. One that the candidate misses significantly more often
+// A threshold without samples is invalid, except as isOpenByChance says. One that the candidate misses significantly more often
 // fails, whatever the size of the change (Fisher's exact test with Holm's correction). If the
 // difference is not significant, but most of the candidate's runs miss a threshold that most of the
 // baseline's meet, it is undecided.
@@ -51,6 +51,7 @@ type missCounts struct {
 	missed, noSamples, runs int
 	endedEarly              int    // of noSamples, the runs whose load ended before the system had recovered
 	unfinished              int    // of noSamples, the runs whose unfinished messages left the threshold open
+	shortened               int    // of noSamples, the runs in which the full retry delays might give either outcome
 	example                 string // message of one miss, if the check's name does not describe it
 }
 
@@ -63,6 +64,9 @@ func countThresholdMisses(runs []*result.Result, expression string) missCounts {
 			counts.noSamples++
 		case t.Undecided && t.UndecidedBy == result.ByUnfinished:
 			counts.unfinished++
+			counts.noSamples++
+		case t.Undecided && t.UndecidedBy == result.ByShortening:
+			counts.shortened++
 			counts.noSamples++
 		case t.Undecided, t.Text() == "": // the run has observed too few values, or none
 			counts.noSamples++
@@ -148,6 +152,28 @@ func (c thresholdCounts) missedMoreOften() bool {
 	return c.candidate.missed*c.baseline.runs > c.baseline.missed*c.candidate.runs
 }
 
+// isOpenByChance reports whether the candidate has met a threshold in most runs, and shortened delays left it open in the
+// others, as often as in the baseline. The draws of a pair decide that, and not the change.
+func (c thresholdCounts) isOpenByChance() bool {
+	open := c.candidate.noSamples
+	isOnlyShortened := open > 0 && open == c.candidate.shortened && c.candidate.missed == 0
+	return isOnlyShortened && 2*open <= c.candidate.runs && open*c.baseline.runs <= c.baseline.shortened*c.candidate.runs
+}
+
+// whyOpen says why some runs have not decided a threshold.
+func (m missCounts) whyOpen() string {
+	switch {
+	case m.endedEarly > 0:
+		return fmt.Sprintf("the load ended before the recovery in %d of %d runs; raise load.duration", m.endedEarly, m.runs)
+	case m.unfinished > 0:
+		return fmt.Sprintf("unfinished messages left it open in %d of %d runs; raise drain.timeout", m.unfinished, m.runs)
+	case m.shortened == m.noSamples:
+		return fmt.Sprintf("shortened delays left it open in %d of %d runs; set topology.time_scale=1", m.shortened, m.runs)
+	default:
+		return fmt.Sprintf("no samples in %d of %d runs", m.noSamples, m.runs)
+	}
+}
+
 // summaryText describes both counts. what says what was counted, such as "missed".
 func (c thresholdCounts) summaryText(what string) string {
 	text := fmt.Sprintf("%s in %d of %d runs, and in %d of %d of the baseline",
@@ -165,15 +191,11 @@ func (c thresholdCounts) judgeThreshold(p float64) Check {
 	missedMoreOften := c.missedMoreOften()
 	check := Check{Name: c.name, Status: Pass, Final: !missedMoreOften}
 	switch {
-	case c.candidate.endedEarly > 0:
-		check.Status = Invalid
-		check.Reason = fmt.Sprintf("the load ended before the recovery in %d of %d runs; raise load.duration", c.candidate.endedEarly, c.candidate.runs)
-	case c.candidate.unfinished > 0:
-		check.Status = Invalid
-		check.Reason = fmt.Sprintf("unfinished messages left it open in %d of %d runs; raise drain.timeout", c.candidate.unfinished, c.candidate.runs)
+	case c.isOpenByChance():
+		return notChecked(c.name, c.candidate.whyOpen())
 	case c.candidate.noSamples > 0:
 		check.Status = Invalid
-		check.Reason = fmt.Sprintf("no samples in %d of %d runs", c.candidate.noSamples, c.candidate.runs)
+		check.Reason = c.candidate.whyOpen()
 	case c.baseline.noSamples > 0 && c.candidate.missed > 0:
 		check.Status = Invalid
 		check.Reason = fmt.Sprintf("missed in %d of %d runs, and %d of %d runs of the baseline have no samples to compare with",

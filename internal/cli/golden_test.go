@@ -163,6 +163,9 @@ func (c goldenCase) run(t *testing.T, serverAddress string) string {
 	dir := copyGoldenInputs(t, args)
 	if !strings.HasSuffix(c.name, "-other-release") && (args[0] == "search" || args[0] == "sweep") {
 		adoptRuns(t, dir)
+		if args[0] == "search" {
+			preventGuess(t, filepath.Join(dir, "limit", "60", "01", result.FileResult))
+		}
 	}
 	if *goldenBinary == "" {
 		args = append([]string{"-test.run=^TestGolden$", "--"}, args...)
@@ -207,6 +210,14 @@ func adoptRuns(t *testing.T, dir string) {
 		}
 		return adopted.Write(filepath.Dir(filepath.Dir(path)))
 	}))
+}
+
+// preventGuess removes the confirm latency from the first run of a search, so that no model can be calibrated from it. The
+// search then tests the rates that the release has stored.
+func preventGuess(t *testing.T, path string) {
+	t.Helper()
+	stored := must.Get(os.ReadFile(path))(t)
+	must.Do(t, os.WriteFile(path, regexp.MustCompile(`"confirm":{[^{}]*}`).ReplaceAll(stored, []byte(`"confirm":null`)), 0o644))
 }
 
 // withoutProgress removes the lines that a simulation prints on a slow machine.

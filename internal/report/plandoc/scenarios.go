@@ -50,8 +50,11 @@ func isUndecided(p *plan.Plan) bool { return p.Undecided != "" }
 // scenariosHeadline says which scenarios the settings miss, or else what to change.
 func scenariosHeadline(p *plan.Plan) string {
 	all := "all " + result.Plural(len(p.Scenarios), "scenario")
-	if len(p.Scenarios) == 1 {
+	switch len(p.Scenarios) {
+	case 1:
 		all = "the scenario " + p.Scenarios[0].Name
+	case 2:
+		all = "both scenarios"
 	}
 	missed := p.ScenarioNames((*plan.Plan).IsMissed)
 	open := p.ScenarioNames(isUndecided)

@@ -58,7 +58,7 @@ func TestBuildAll_hasOneCountAndOneRule(t *testing.T) {
 	t.Parallel()
 	runs := tens(t)
 	list := must.Get(userservice.BuildAll([]plan.Request{named("day", plan.Request{Rate: 25, Spare: 1}), surgeOf(t)}, runs[0].Profile, runs))(t)
-	plantest.WantText(t, list.Plan, "MET  For all 2 scenarios, 6 instances are enough", "service.count: surge", "Autoscaler 4 to 6")
+	plantest.WantText(t, list.Plan, "MET  For both scenarios, 6 instances are enough", "service.count: surge", "Autoscaler 4 to 6")
 }
 
 func TestBuildAll_takesTheRetriesOfTheOutage(t *testing.T) {
@@ -66,7 +66,7 @@ func TestBuildAll_takesTheRetriesOfTheOutage(t *testing.T) {
 	runs := []model.Run{saturated(t), retrying(t, "two", 1000, 400, "service.count=2"), shortOutage(t)}
 	reqs := []plan.Request{named("day", plan.Request{Rate: 300}), named("outage", plan.Request{Rate: 20, Outage: 200 * time.Second, OutageOf: model.OfDependency})}
 	list := must.Get(userservice.BuildAll(reqs, runs[0].Profile, runs))(t)
-	plantest.WantText(t, list.Plan, "MET  For all 2 scenarios, 2 instances are enough with 6 attempts", "retry.attempts: outage; service.count: day")
+	plantest.WantText(t, list.Plan, "MET  For both scenarios, 2 instances are enough with 6 attempts", "retry.attempts: outage; service.count: day")
 
 	check := must.Get(userservice.Check(reqs, runs[0].Profile, runs))(t)
 	plantest.WantText(t, check.Plan, "MISSED  The settings miss 2 of 2 scenarios", "--set retry.attempts=6 --set service.count=2")

@@ -7,25 +7,17 @@ import (
 	"spillway/internal/broker"
 )
 
-// testLeaseRenewal leaves a delivery unacked for longer than the lease. It retries, because a busy
-// machine may delay the consumer's heartbeat.
+// testLeaseRenewal leaves a delivery unacked for longer than the lease. It retries with new consumers, because a busy
+// machine may delay a renewal. The broker then hands the message to the other consumer, or ends the first.
 func testLeaseRenewal(t testing.TB, r *run) {
-	first := r.consume(t, r.plan.Work, 1)
+	r.publishConfirmed(t, r.order())
 	r.waitFor(t, "a delivery to stay with its consumer", func() bool {
-		r.publishConfirmed(t, r.order())
-		d := first.receive(t, 1)[0]
+		first, d := r.consumeOne(t)
+		defer closeConsumer(first)
 		second := r.consume(t, r.plan.Work, 1)
 		defer closeConsumer(second)
-		broker.Wait(r.ctx, 2*r.subject.Lease)
-		if n := second.pending(); n > 0 {
-			for _, other := range second.receive(t, n) {
-				second.ack(t, other, false) // empties the queue for the next attempt
-			}
-			_ = first.Ack(d.Tag, false) // the broker may accept or reject it
-			return false
-		}
-		first.ack(t, d, false)
-		return r.ctx.Err() == nil // otherwise the wait was cut short
+		hasWaited := broker.Wait(r.ctx, 2*r.subject.Lease)
+		return hasWaited && second.pending() == 0 && first.Ack(d.Tag, false) == nil
 	})
 }
 

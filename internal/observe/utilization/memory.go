@@ -16,6 +16,7 @@ import (
 const (
 	memoryInterval = 10 * time.Second
 	memoryLead     = 300 * time.Millisecond
+	memoryTimeout  = 10 * time.Second
 )
 
 // BrokerMemory is the part that reads the broker's memory during the measured load. It reports after the Meter.
@@ -35,15 +36,20 @@ func NewBrokerMemory(read func(context.Context) int64, load time.Duration) *Brok
 }
 
 // Measure implements lifecycle.Part.
-func (m *BrokerMemory) Measure(ctx context.Context, _ time.Duration) {
-	m.start.Do(func() { m.sampling.Start(ctx, m.sample) })
+func (m *BrokerMemory) Measure(hardStopCtx context.Context, _ time.Duration) {
+	m.start.Do(func() {
+		m.sampling.Start(hardStopCtx, func(loadCtx context.Context) { m.sample(loadCtx, hardStopCtx) })
+	})
 }
 
-func (m *BrokerMemory) sample(ctx context.Context) {
+// sample starts readings until loadCtx is done. One that has begun goes on, because a short load has no other.
+func (m *BrokerMemory) sample(loadCtx, hardStopCtx context.Context) {
 	start := time.Now()
 	last := max(0, m.load-memoryLead)
-	for at := last % memoryInterval; at <= last && broker.Wait(ctx, at-time.Since(start)); at += memoryInterval {
+	for at := last % memoryInterval; at <= last && broker.Wait(loadCtx, at-time.Since(start)); at += memoryInterval {
+		ctx, cancel := context.WithTimeout(hardStopCtx, memoryTimeout)
 		m.peak = max(m.peak, m.read(ctx))
+		cancel()
 	}
 }
 

@@ -533,3 +533,26 @@ func TestHistoryEntry_needsPairsWithData(t *testing.T) {
 		t.Errorf("a gate without pairs has the row %+v", entry)
 	}
 }
+
+func TestCanStop_ignoresOutliersOfACount(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		was, now []float64 // WAL bytes per message
+		stops    bool
+	}{
+		"a vacuum in one run":      {[]float64{584, 585, 580, 1291, 581}, []float64{582, 582, 581, 581, 582}, true},
+		"too few other pairs":      {[]float64{584, 585, 580, 1291}, []float64{582, 582, 581, 581}, false},
+		"a vacuum hides a growth":  {[]float64{584, 585, 580, 1291, 581}, []float64{600, 603, 598, 601, 599}, false},
+		"pairs close to the limit": {[]float64{584, 585, 580, 583, 581}, []float64{592, 596, 588, 604, 591}, false},
+	} {
+		was, now := resulttest.Runs(len(row.was), 40, 3), resulttest.Runs(len(row.now), 40, 3)
+		for i := range was {
+			now[i].Run.ID += "-b"
+			was[i].Inbox.WALBytesPerMessage, now[i].Inbox.WALBytesPerMessage = &row.was[i], &row.now[i]
+		}
+		r := gatetest.Judged(t, was, now, true)
+		if passes := r.CanStop() && r.Status == gate.Pass; passes != row.stops {
+			t.Errorf("%s: stops %t, %s", name, r.CanStop(), headlineOf(r))
+		}
+	}
+}

@@ -15,16 +15,16 @@ import (
 // Final is the result of running the two finalists in pairs, with seeds that played no part in
 // selecting them.
 type Final struct {
-	Pairs        int            `json:"pairs"`
-	Ratio        stats.Interval `json:"ratio"`   // the runner-up's value of objective Choice.By divided by the best's, with its interval
-	P            float64        `json:"p"`       // p-value
-	Verdict      compare.Change `json:"verdict"` // verdict on the runner-up: "worse", "better", or "" for undecided
-	Broken       bool           `json:"guarantee_broken"`
-	Missed       []int          `json:"missed"` // indices of the cells with a run that failed the profile's checks
-	Warnings     []string       `json:"warnings"`
-	MainWarnings []string       `json:"main_warnings,omitempty"` // the Warnings for a screen
-	Tie          *Tie           `json:"tie"`                     // null unless the final found no difference
-	// IsTiedInRounds means that no pair was run, since the runs of the rounds were alike. Ratio and P then say nothing.
+	Pairs        int             `json:"pairs"`
+	Ratio        *stats.Interval `json:"ratio"`   // the runner-up's value of objective Choice.By divided by the best's, with its interval; null without pairs
+	P            *float64        `json:"p"`       // p-value; null without pairs
+	Verdict      compare.Change  `json:"verdict"` // verdict on the runner-up: "worse", "better", or "" for undecided
+	Broken       bool            `json:"guarantee_broken"`
+	Missed       []int           `json:"missed"` // indices of the cells with a run that failed the profile's checks
+	Warnings     []string        `json:"warnings"`
+	MainWarnings []string        `json:"main_warnings,omitempty"` // the Warnings for a screen
+	Tie          *Tie            `json:"tie"`                     // null unless the final found no difference
+	// IsTiedInRounds means that no pair was run, since the runs of the rounds were alike.
 	IsTiedInRounds bool `json:"tied_in_rounds,omitempty"`
 
 	equivalent bool                // every difference is shown to be within tolerance
@@ -58,8 +58,6 @@ func (r *Report) Contested() []Objective {
 // broken guarantees still count.
 func (r *Report) Decide(c *compare.Comparison) {
 	final := &Final{
-		Ratio:    stats.Exactly(1),
-		P:        1,
 		Broken:   len(c.Broken) > 0,
 		Missed:   []int{},
 		Warnings: c.Warnings.TextsWithout(compare.OfTooFewRuns), // a sweep has its own advice on --pairs, below
@@ -80,7 +78,7 @@ func (r *Report) Decide(c *compare.Comparison) {
 	row, verdict := r.Objectives.finalVerdict(c)
 	bounded := func(x float64) float64 { return min(max(x, 0), MaxRegret) } // JSON has no infinity
 	final.Pairs = len(c.A.Runs)
-	final.P = row.P
+	final.P = &row.P
 	final.Verdict = verdict
 	final.equivalent = r.Objectives.areFinalistsEquivalent(c)
 	final.comparison = c
@@ -91,7 +89,7 @@ func (r *Report) Decide(c *compare.Comparison) {
 	if final.Verdict == compare.Undecided && final.Tie == nil && final.Pairs < minPairs {
 		final.warn(compare.OfResults, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", minPairs))
 	}
-	final.Ratio = stats.Interval{
+	final.Ratio = &stats.Interval{
 		Low:  bounded(row.Ratio.Low),
 		Mid:  bounded(row.Ratio.Mid),
 		High: bounded(row.Ratio.High),

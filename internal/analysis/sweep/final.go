@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 )
 
@@ -41,7 +40,7 @@ func (s *Series) runFinal(ctx context.Context, report *Report) error {
 
 // tieWithoutFinal ends a sweep whose rounds have shown that the finalists are alike.
 func (s *Series) tieWithoutFinal(ctx context.Context, report *Report) error {
-	final := &Final{Ratio: stats.Exactly(1), P: 1, Missed: []int{}, Warnings: []string{}, IsTiedInRounds: true}
+	final := &Final{Missed: []int{}, Warnings: []string{}, IsTiedInRounds: true}
 	report.Choice.Final = final
 	if report.finalistsDifferInCapacity() {
 		if err := s.measureCapacities(ctx, report); err != nil {

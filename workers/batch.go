@@ -172,7 +172,8 @@ func retryAll(members []*member) bool {
 		if isCommitted := m.class == 0 && m.result != 0; isCommitted {
 			continue
 		}
-		if m.innocent = (m.class == 0 && !m.crashed) || errors.Is(m.err, inbox.ErrOtherClaim); m.innocent || m.crashed {
+		m.innocent = (m.class == 0 && !m.crashed) || errors.Is(m.err, inbox.ErrOtherClaim)
+		if m.innocent || m.crashed {
 			m.err = errOtherMessage
 		}
 		m.crashed = false

@@ -22,11 +22,10 @@ const wholeSecondsReason = "Amazon SQS delays a retry by whole seconds"
 // longer, so it also extends the outages that must outlast them.
 func roundRetryDelays(a *adapter) {
 	budget := a.retryBudget()
-	fractional := func() bool { return !a.Topology.HasSQSDelays() }
-	if fractional() && a.Topology.Jitter {
+	if !a.Topology.HasSQSDelays() && a.Topology.Jitter {
 		a.change(wholeSecondsReason, setTo("topology.jitter", false))
 	}
-	if !fractional() {
+	if a.Topology.HasSQSDelays() {
 		return
 	}
 	t := a.Topology
@@ -40,7 +39,8 @@ func roundRetryDelays(a *adapter) {
 	if a.setByUser("topology.time_scale") { // changing the tiers would change the meaning of the user's scale
 		return
 	}
-	if scale := nearestScale(t.Tiers, t.TimeScale); !a.change(wholeSecondsReason, sets...) && scale != 0 && scale != t.TimeScale {
+	isRounded := a.change(wholeSecondsReason, sets...)
+	if scale := nearestScale(t.Tiers, t.TimeScale); !isRounded && scale != 0 && scale != t.TimeScale {
 		a.change(wholeSecondsReason, setTo("topology.time_scale", scale))
 	}
 	a.extendOutages(budget)

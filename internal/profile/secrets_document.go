@@ -31,7 +31,8 @@ func RedactDocument(text string) string {
 		}
 
 		masked := secret.Conceal(secret.Variable, cmp.Or(flag, key), value)
-		if flag = ""; strings.HasPrefix(value, "-") {
+		flag = ""
+		if strings.HasPrefix(value, "-") {
 			flag = value
 		}
 		return strings.TrimSuffix(part, scalar) + strings.Replace(scalar, value, masked, 1)

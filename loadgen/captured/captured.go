@@ -81,7 +81,8 @@ func Read(file []byte) ([]Message, error) {
 
 	number := 0
 	for line := range bytes.Lines(text) {
-		if number++; len(bytes.TrimSpace(line)) == 0 {
+		number++
+		if len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
 		if err := r.addLine(number, bytes.TrimSuffix(line, []byte("\n"))); err != nil {
@@ -130,7 +131,8 @@ func (r *reader) addRecords(number int, text []byte) (found bool, err error) {
 
 	found, err = eachRecord(text, func(rec *record) error {
 		m, err := rec.message()
-		if m.Line = number; err != nil {
+		m.Line = number
+		if err != nil {
 			return err
 		}
 		return r.add(m)

@@ -265,7 +265,8 @@ func (r *relay) reportOutcome(l *lane, claimed *row, at time.Duration) {
 // dueTime returns when the row's message was due. An event that is not one of the run's messages
 // is due at its send time.
 func (r *relay) dueTime(claimed *row) (due time.Duration, warmup bool) {
-	if due = claimed.sent; r.cfg.Source.isOrders {
+	due = claimed.sent
+	if r.cfg.Source.isOrders {
 		due = r.cfg.Base.FromMicros(claimed.scheduledMicros)
 	}
 	return due, due < r.cfg.MeasureFrom

@@ -101,7 +101,8 @@ func buildUUID(args []parse.Node, _ Format) (value, error) {
 
 	return func(dst []byte, m *Message, salt uint64) []byte {
 		id, _ := envelope.ParseUUID(m.ID) // a run's message ids are always UUIDs
-		if id = id.Derived(strconv.FormatUint(salt, 10)); len(args) > 0 {
+		id = id.Derived(strconv.FormatUint(salt, 10))
+		if len(args) > 0 {
 			id = id.AsVersion4()
 		}
 		if isHex {

@@ -155,7 +155,8 @@ func (s *study) measure(ctx context.Context, run func(context.Context, string, *
 			if ctx.Err() != nil {
 				return errStopped
 			}
-			if c.runErr = err; err == nil {
+			c.runErr = err
+			if err == nil {
 				c.runs = append(c.runs, r)
 			}
 		}

@@ -23,7 +23,8 @@ func consumeKafka(ctx context.Context, handle handler) error {
 	}
 	defer client.Close()
 	stall := func() {
-		if sleep(); isSet("TRUNCATE") {
+		sleep()
+		if isSet("TRUNCATE") {
 			truncate(ctx, kadm.NewClient(client))
 		}
 	}

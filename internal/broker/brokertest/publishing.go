@@ -115,7 +115,8 @@ func testRoundTrip(t testing.TB, r *run) {
 			Exchange: d.Exchange, RoutingKey: d.RoutingKey, MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type,
 			ContentType: d.ContentType, Timestamp: d.Timestamp.Local(), Expiration: d.Expiration, Headers: d.Headers,
 		}
-		if m.Body = nil; !reflect.DeepEqual(&got, m) {
+		m.Body = nil
+		if !reflect.DeepEqual(&got, m) {
 			t.Errorf("published %+v, received %+v", m, got)
 		}
 		c.ack(t, d, false)

@@ -272,7 +272,8 @@ func (c *consumer) accept(m *nats.Msg, at time.Time) *broker.Delivery {
 		c.pinID = pin
 	}
 	d := deliveryOf(c.queue, m, deliveryCount, at)
-	if d.Tag = c.add(m); c.autoAck {
+	d.Tag = c.add(m)
+	if c.autoAck {
 		_ = c.Ack(d.Tag, false) // fails only if the connection has ended
 	}
 	return d

@@ -28,7 +28,8 @@ func (d *Driver) readCredentials() error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCredentials, err)
 	}
-	if d.login = nats.UserCredentialBytes(text); hasJWTAndSeed(d.login) {
+	d.login = nats.UserCredentialBytes(text)
+	if hasJWTAndSeed(d.login) {
 		return nil
 	}
 	key, err := nkeys.ParseDecoratedUserNKey(text)

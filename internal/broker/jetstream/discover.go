@@ -19,12 +19,14 @@ import (
 func (l *layout) useLiteralNames() {
 	literal, work, parking := l.plan.Literal, l.queues[l.plan.Work], l.queues[l.plan.Parking]
 	work.stream, work.subject, parking.subject = work.consumer, work.Name, parking.Name
-	if parking.exact = !literal.Uses("parking"); parking.exact {
+	parking.exact = !literal.Uses("parking")
+	if parking.exact {
 		parking.filters = []string{parking.Name}
 	} else {
 		parking.filters = []string{parking.Name + ".>"}
 	}
-	switch work.exact = !literal.Uses("queue"); {
+	work.exact = !literal.Uses("queue")
+	switch {
 	case !work.exact:
 		work.filters = []string{work.Name + ".>"}
 	case len(literal.Keys) == 1:

@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"strings"
 
@@ -69,10 +70,7 @@ func outcomeOf(m *nats.Msg) (outcome broker.Outcome, reason string) {
 	switch m.Header.Get(headerStatus) {
 	case "":
 	case statusNoResponders:
-		if reason = m.Header.Get(headerDescription); reason == "" {
-			reason = reasonNoStream
-		}
-		return broker.Returned, reason
+		return broker.Returned, cmp.Or(m.Header.Get(headerDescription), reasonNoStream)
 	default:
 		return broker.Nacked, m.Header.Get(headerDescription)
 	}

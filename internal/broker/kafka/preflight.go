@@ -21,7 +21,8 @@ func (ns *namespace) preflight(ctx context.Context) error {
 	names, groups := []string{ns.Scope()}, []string{}
 	for _, planned := range l.plan.Queues {
 		q := l.queues[planned.Name]
-		if names = append(names, q.topic); !slices.Contains(groups, q.group) {
+		names = append(names, q.topic)
+		if !slices.Contains(groups, q.group) {
 			groups = append(groups, q.group)
 		}
 	}

@@ -114,7 +114,8 @@ func (s *shareConsumer) fetch(session *shareSession, fetchPartitions []int32, ac
 	request.MaxRecords, request.BatchSize, request.ShareAcquireMode = int32(capacity), int32(capacity), recordLimitMode
 	topic, forgotten := kmsg.NewShareFetchRequestTopic(), kmsg.NewShareFetchRequestForgottenTopicsData()
 	topic.TopicID, forgotten.TopicID = s.topicID, s.topicID
-	if topic.Partitions, forgotten.Partitions = session.partitionChanges(fetchPartitions, ackBatches(acks)); len(topic.Partitions) > 0 {
+	topic.Partitions, forgotten.Partitions = session.partitionChanges(fetchPartitions, ackBatches(acks))
+	if len(topic.Partitions) > 0 {
 		request.Topics = append(request.Topics, topic)
 	}
 	if len(forgotten.Partitions) > 0 {

@@ -46,7 +46,8 @@ func (s *shareConsumer) heartbeatLoop() {
 				pause = joinPoll
 			}
 		case notReady(err, memberEpoch > 0):
-			if pause = joinPoll; time.Since(lastSuccess) > electionTimeout {
+			pause = joinPoll
+			if time.Since(lastSuccess) > electionTimeout {
 				s.conn.end(groupError(err))
 			}
 		default:

@@ -234,7 +234,8 @@ func (t routeTable) reachableQueues(exchange string, matches func(e *exchangeRou
 			if !matches(&e, b.Key) {
 				continue
 			}
-			if matched = true; b.Type == "queue" {
+			matched = true
+			if b.Type == "queue" {
 				queues = append(queues, b.Destination)
 			} else {
 				next = append(next, b.Destination)

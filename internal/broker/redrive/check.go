@@ -48,7 +48,8 @@ func (r *redriver) prepare(ctx context.Context, d *broker.Delivery, id string) (
 	case !unsafe && !errors.Is(err, broker.ErrTooLarge):
 		return nil, err
 	case unsafe && !r.checked: // once checkAll has passed, messages may already have moved, so an unsafe one is skipped instead of failing the redrive
-		if r.failedChecks++; r.checkFailure == nil {
+		r.failedChecks++
+		if r.checkFailure == nil {
 			r.checkFailure = fmt.Errorf("%s: %w", nameOf(id, r.summary.Seen), err)
 		}
 	default:

@@ -183,7 +183,8 @@ func (r *redriver) flushAcks(ctx context.Context) error {
 		}
 		stop := context.AfterFunc(ctx, c.Abort)
 		err := flusher.FlushAcks()
-		if stop(); cmp.Or(err, c.Err()) != nil {
+		stop()
+		if cmp.Or(err, c.Err()) != nil {
 			return fmt.Errorf("%w, so some moved messages may also still be parked: %w", errConnectionLost, cmp.Or(err, c.Err()))
 		}
 	}

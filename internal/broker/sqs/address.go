@@ -41,7 +41,8 @@ func parseEndpoint(text string) (endpoint, error) {
 
 	settings, err := url.ParseQuery(u.RawQuery)
 	region := cmp.Or(settings.Get("region"), regionIn(u.Hostname()), defaultRegion)
-	if delete(settings, "region"); err != nil || len(settings) > 0 {
+	delete(settings, "region")
+	if err != nil || len(settings) > 0 {
 		return endpoint{}, ErrBadURI
 	}
 	e := endpoint{scheme: u.Scheme, host: u.Hostname(), port: cmp.Or(u.Port(), defaultPorts[u.Scheme]), region: region}

@@ -108,9 +108,11 @@ func (ns *namespace) newAudit(ctx context.Context, queues []string) (*audit, err
 		if err != nil {
 			return nil, err
 		}
-		if a.found[name] = nil; !q.isTier() { // a tier's messages are found in the work queue
+		a.found[name] = nil
+		if !q.isTier() { // a tier's messages are found in the work queue
 			r := &reader{client: ns.client, idPlace: ns.driver.config.ID, queue: q, seen: map[string]bool{}}
-			if a.readers = append(a.readers, r); a.hosted && q.SingleActive() {
+			a.readers = append(a.readers, r)
+			if a.hosted && q.SingleActive() {
 				r.copies = map[string]bool{}
 			}
 		}

@@ -126,7 +126,8 @@ func (c *consumer) poll(extra bool) {
 			c.end(err)
 			return
 		}
-		if wait = c.minWait; received == 0 {
+		wait = c.minWait
+		if received == 0 {
 			wait = pollWait
 		}
 		switch {
@@ -213,7 +214,8 @@ func (c *consumer) accept(m *message) *broker.Delivery {
 		return nil
 	}
 	d := deliveryOf(m.Message, m.receiveCount(), m.hiddenSince)
-	if d.Tag = c.add(m); c.autoAck {
+	d.Tag = c.add(m)
+	if c.autoAck {
 		c.deletes.add(c.remove(d.Tag, false)...)
 	}
 	return d

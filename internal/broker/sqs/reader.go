@@ -64,7 +64,8 @@ func (r *reader) read(ctx context.Context) (err error) {
 	default:
 		err = r.receiveAll(ctx)
 	}
-	if r.overLimit = errors.Is(err, errOverLimit); err != nil && !r.overLimit {
+	r.overLimit = errors.Is(err, errOverLimit)
+	if err != nil && !r.overLimit {
 		return err
 	}
 	r.counts, err = r.client.fetchAttributes(ctx, r.queue)
@@ -158,13 +159,15 @@ func (r *reader) rotate(ctx context.Context) error {
 	copies := map[string]bool{}
 	for progress := time.Now(); ; {
 		originals := slices.IndexFunc(r.held, func(m *message) bool { return copies[aws.ToString(m.MessageId)] })
-		if r.rotated = originals >= 0; !r.rotated {
+		r.rotated = originals >= 0
+		if !r.rotated {
 			originals = len(r.held)
 		}
 		if err := r.moveToTail(ctx, r.held[:originals], copies); err != nil {
 			return fmt.Errorf("rotate FIFO queue %q: %w", r.queue.sqsName, err)
 		}
-		if r.held = r.held[originals:]; r.rotated {
+		r.held = r.held[originals:]
+		if r.rotated {
 			return r.release(ctx)
 		}
 		more, err := r.receive(ctx, pollWait)

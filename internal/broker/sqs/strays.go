@@ -45,7 +45,8 @@ func (ns *namespace) countOthers(ctx context.Context, l *layout) (map[string]int
 	counts, watched := make([]int, len(others)), 0
 	var wg sync.WaitGroup
 	for i, q := range others {
-		if counts[i] = unwatched; watched < maxWatched && deadLetterName.MatchString(q.sqsName) {
+		counts[i] = unwatched
+		if watched < maxWatched && deadLetterName.MatchString(q.sqsName) {
 			watched++
 			wg.Go(func() {
 				if current, err := ns.client.fetchAttributes(ctx, q); err == nil {

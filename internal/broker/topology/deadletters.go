@@ -9,7 +9,8 @@ import (
 
 // usePolicies uses the policies that the broker reports, or estimates them if reported is nil.
 func (d *definitions) usePolicies(reported Policies) {
-	if d.policies = reported; reported == nil {
+	d.policies = reported
+	if reported == nil {
 		d.estimatePolicies()
 	}
 }

@@ -155,7 +155,8 @@ func (l *layout) chooseDateColumn(first *textfile.Row) error {
 	for _, column := range dates[:min(len(dates), maxOffers)] {
 		answers = append(answers, stating(l.column, "time")+stating(column, "date"))
 	}
-	if l.dateColumn = dates[0]; len(answers) == 1 {
+	l.dateColumn = dates[0]
+	if len(answers) == 1 {
 		return nil
 	}
 	return ask(first.At(l.column, fmt.Errorf("is its date that of %s?", l.describeColumn(dates[0]))), ifAllAgree, answers...)
@@ -198,7 +199,8 @@ func isIncreasing(data []textfile.Row, column int) bool {
 		if err != nil || number.since(previous) < 0 {
 			return false
 		}
-		if previous = number; i == 0 {
+		previous = number
+		if i == 0 {
 			first = number
 		}
 	}

@@ -24,7 +24,8 @@ func (t *totals) observe(row *Row) {
 	t.last = nil
 	for i, cell := range row.Cells[:min(len(row.Cells), maxColumns)] {
 		if isTotalLabel(cell) && !slices.Contains(t.columns, i) {
-			if t.columns = append(t.columns, i); t.started {
+			t.columns = append(t.columns, i)
+			if t.started {
 				t.last = new(row.Clone())
 			}
 		}

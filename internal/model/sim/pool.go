@@ -61,7 +61,8 @@ func (s *simulation) startTransaction(r connectionRequest) {
 	default:
 		row := s.config.RowOf(handler.messages[0].seq())
 		waiting, isLocked := s.locks[row]
-		if s.locks[row] = append(waiting, r); !isLocked {
+		s.locks[row] = append(waiting, r)
+		if !isLocked {
 			s.passLock(row)
 		}
 	}

@@ -52,7 +52,8 @@ func (n *Names) FindEncoded(text string) (seqs []int64, tooLarge bool) {
 		}
 		data, _ := base64.RawStdEncoding.DecodeString(toStandard.Replace(part)) // it returns what precedes an error
 		data, exceeds := Decompress(data, max(0, MaxExpanded-len(decoded)))
-		if decoded = append(append(decoded, data...), '\n'); exceeds {
+		decoded = append(append(decoded, data...), '\n')
+		if exceeds {
 			return n.Find(string(decoded)), true
 		}
 	}

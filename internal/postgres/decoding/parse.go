@@ -130,7 +130,8 @@ func (s *scanner) row(columns []Column) []Column {
 		s.expect(" ")
 		c := Column{Name: s.identifier()}
 		s.expect("[")
-		if c.Type = s.typeName(); s.skip("'") || s.skip("B'") {
+		c.Type = s.typeName()
+		if s.skip("'") || s.skip("B'") {
 			c.Value = s.quoted("'")
 		} else {
 			c.Value = s.until(" ")

@@ -129,12 +129,14 @@ func (p *parser) annotation(it item) {
 		if len(p.unit().statements) > 0 {
 			p.units = append(p.units, &unit{file: p.file})
 		}
-		p.inDown, p.unit().autocommit = false, p.unit().autocommit || a.autocommit
+		p.inDown = false
+		p.unit().autocommit = p.unit().autocommit || a.autocommit
 		if a.tool != "" {
 			p.tool = a.tool
 		}
 	case annotationDown:
-		if p.inDown = true; a.tool == "" { // not worth reporting for goose and dbmate, whose files normally have Down parts
+		p.inDown = true
+		if a.tool == "" { // not worth reporting for goose and dbmate, whose files normally have Down parts
 			p.script.omitted.add(omitDown, position{p.file, it.line})
 		}
 	case annotationNoTransaction: // applies to the whole file, wherever it appears

@@ -191,7 +191,9 @@ func (s *scanner) skipComment() error {
 			depth++
 			s.pos += 2
 		case s.at("*/"):
-			if depth, s.pos = depth-1, s.pos+2; depth == 0 {
+			depth--
+			s.pos += 2
+			if depth == 0 {
 				return nil
 			}
 		default:

@@ -5,6 +5,7 @@ package deploy
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"fmt"
 	"math"
@@ -166,8 +167,5 @@ var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 func objectName(name string) string {
 	const maxLength = 54
 	name = notInName.ReplaceAllString(strings.ToLower(name), "-")
-	if name = strings.Trim(name[:min(len(name), maxLength)], "-"); name == "" {
-		return "consumer"
-	}
-	return name
+	return cmp.Or(strings.Trim(name[:min(len(name), maxLength)], "-"), "consumer")
 }

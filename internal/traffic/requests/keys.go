@@ -34,7 +34,8 @@ func (t *Tracker) observeKeyed(e *wiretap.Event) {
 }
 
 func (t *Tracker) replay(e wiretap.Event, seq int64) {
-	if e.Seq = seq; t.at(seq) == nil {
+	e.Seq = seq
+	if t.at(seq) == nil {
 		e.Seq = envelope.NoSeq
 	}
 	t.observe(&e, false)

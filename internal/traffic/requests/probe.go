@@ -152,7 +152,8 @@ func (t *Tracker) awaitRelay(ctx context.Context, seq int64, deadline time.Time)
 		if err != nil {
 			return err
 		}
-		if t.pendingClears = !pending.probes[seq]; t.pendingClears || time.Now().After(deadline) {
+		t.pendingClears = !pending.probes[seq]
+		if t.pendingClears || time.Now().After(deadline) {
 			t.countProbeEvents(seq)
 			return nil
 		}

@@ -60,7 +60,8 @@ func (f front) Observe(e *wiretap.Event) {
 func (t *Tracker) observeNamed(e *wiretap.Event) {
 	for seq := range othersOf(&e.Origin) {
 		mention := *e
-		if mention.Seq = seq; t.observe(&mention, true) {
+		mention.Seq = seq
+		if t.observe(&mention, true) {
 			t.wiring.Timeline.Observe(&mention)
 		}
 	}
@@ -139,7 +140,9 @@ func (t *Tracker) addPublish(r *request, e *wiretap.Event, at time.Duration, isM
 	if !own {
 		return false
 	}
-	if t.lastPublishAt, r.PublishedAt = at, cmp.Or(r.PublishedAt, at); i == known {
+	t.lastPublishAt = at
+	r.PublishedAt = cmp.Or(r.PublishedAt, at)
+	if i == known {
 		t.progressAt = max(t.progressAt, at)
 		t.longestLag = max(t.longestLag, at-r.Due)
 	}

@@ -209,7 +209,8 @@ func retryQuestion(m *servicemodel.Model, req *plan.Request) *question {
 	low := req.Rate / model.MaxUtilisation
 	high := curve.CapacityOf(m.Profile.Service.Count)
 	mayBeFaster := !curve.AnySaturated() && m.BestCapacity(m.Profile.Service.Count) >= low
-	if q.keepsCount = high >= low || mayBeFaster; q.keepsCount {
+	q.keepsCount = high >= low || mayBeFaster
+	if q.keepsCount {
 		low = (1 - curve.Noise) * high
 	}
 	if curve.AnySaturated() && !req.SetByUser(model.InstancesKey) {

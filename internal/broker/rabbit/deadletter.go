@@ -129,7 +129,7 @@ func (c *deadLetterCheck) reachesQueue(name string, keys []string, except string
 	visited[name] = true
 	matched := false
 	for _, b := range e.bindings {
-		if !slices.ContainsFunc(keys, func(key string) bool { return e.matches(b.Key, key) }) {
+		if !slices.ContainsFunc(keys, func(key string) bool { return topology.BindingMatches(e.kind, b.Key, key) }) {
 			continue
 		}
 		matched = true
@@ -141,18 +141,4 @@ func (c *deadLetterCheck) reachesQueue(name string, keys []string, except string
 		}
 	}
 	return !matched && c.reachesQueue(e.alternate, keys, except, visited)
-}
-
-// matches reports whether a binding matches a key. Exchange types other than direct and topic
-// always match: they route by headers, which a redriven copy keeps, or by a plugin's rules.
-func (e *exchangeRoute) matches(binding, key string) bool {
-	switch e.kind {
-	case "direct":
-		return binding == key
-	case "topic":
-		plan := topology.Plan{Bindings: []topology.Binding{{Exchange: e.kind, Key: binding}}}
-		return len(plan.Route(e.kind, key)) > 0
-	default:
-		return true
-	}
 }

@@ -192,7 +192,9 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 	case *exchange != "":
 		_, exists := t[*exchange]
 		out.DeadLetterExchange, out.DeadLetterExchangeMissing = *exchange, !exists
-		out.DeadLettersTo = t.reachableQueues(*exchange, func(e *exchangeRoute, binding string) bool { return key == nil || e.matches(binding, *key) })
+		out.DeadLettersTo = t.reachableQueues(*exchange, func(e *exchangeRoute, binding string) bool {
+			return key == nil || topology.BindingMatches(e.kind, binding, *key)
+		})
 	case key != nil:
 		out.DeadLettersTo = []string{*key}
 	default:
@@ -208,7 +210,7 @@ func (t routeTable) certainQueues(exchange, key string) []string {
 		return []string{key}
 	}
 	return t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool {
-		return slices.Contains([]string{"direct", "topic", "fanout"}, e.kind) && e.matches(binding, key)
+		return slices.Contains([]string{"direct", "topic", "fanout"}, e.kind) && topology.BindingMatches(e.kind, binding, key)
 	})
 }
 
@@ -217,7 +219,7 @@ func (t routeTable) possibleQueues(exchange, key string) []string {
 	if exchange == "" {
 		return []string{key}
 	}
-	return t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool { return e.matches(binding, key) })
+	return t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool { return topology.BindingMatches(e.kind, binding, key) })
 }
 
 // reachableQueues returns the queues reachable through the bindings that matches accepts, following

@@ -30,7 +30,7 @@ func Inputs(text []byte, path Path, keys []string) (reached, exclusive []string,
 	}
 	if path.Exchange != "" {
 		reached = reachableQueues(path.Exchange, d.bindingsBySource(func(string) bool { return true }), func(b definedBinding) bool {
-			return slices.ContainsFunc(keys, func(key string) bool { return bindingMatches(d.exchangeTypes[b.Source], b.Key, key) })
+			return slices.ContainsFunc(keys, func(key string) bool { return BindingMatches(d.exchangeTypes[b.Source], b.Key, key) })
 		})
 	}
 	slices.Sort(reached)

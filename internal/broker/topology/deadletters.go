@@ -80,7 +80,7 @@ func (d *definitions) deadLetterTargets(name string, bindings map[string][]defin
 		return []string{*key}
 	default:
 		return reachableQueues(*exchange, bindings, func(b definedBinding) bool {
-			return key == nil || bindingMatches(d.exchangeTypes[b.Source], b.Key, *key)
+			return key == nil || BindingMatches(d.exchangeTypes[b.Source], b.Key, *key)
 		})
 	}
 }
@@ -104,8 +104,9 @@ func reachableQueues(exchange string, bindings map[string][]definedBinding, matc
 	return slices.Compact(queues)
 }
 
-// bindingMatches reports whether a binding on an exchange of that kind matches a key.
-func bindingMatches(kind, binding, key string) bool {
+// BindingMatches reports whether a binding on an exchange of that kind matches a key. Kinds other than direct and topic
+// always match: they route by headers, which a redriven copy keeps, or by a plugin's rules.
+func BindingMatches(kind, binding, key string) bool {
 	switch kind {
 	case "direct":
 		return binding == key

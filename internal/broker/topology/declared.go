@@ -63,7 +63,7 @@ func (d *definitions) checkRoute(path Path, keys []string) error {
 			_, exists := d.queue(key)
 			return exists
 		}
-		return hasAlternate || len(reachableQueues(path.Exchange, bindings, func(b definedBinding) bool { return bindingMatches(d.exchangeTypes[b.Source], b.Key, key) })) > 0
+		return hasAlternate || len(reachableQueues(path.Exchange, bindings, func(b definedBinding) bool { return BindingMatches(d.exchangeTypes[b.Source], b.Key, key) })) > 0
 	}
 	if slices.ContainsFunc(keys, routed) {
 		return nil

@@ -268,7 +268,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 	messageLog := ledger.New(p.plan.TierNames(), 0, p.plan.MaxRedeliveryDelay())
 	env := &sut.Env{Profile: p.Profile, RunID: p.RunID, Version: p.Version, Plan: p.plan, Namespace: namespace}
 
-	spec := builtin.WorkerConfig(env, p.Seed, nil)
+	spec := builtin.WorkerConfig(env, p.Seed, "") // the simulated service has ended with its run
 	service, err := workergroup.NewService(&spec, workergroup.Deps{
 		Base: clock, Driver: o.Driver, Pool: db.Pool(), Observer: messageLog, Links: event.NopConnObserver{}, Breakers: event.Breakers{},
 	})

@@ -137,7 +137,8 @@ func (s *System) addExternalCalls() error {
 	if err != nil {
 		return sut.Errorf("%w", err)
 	}
-	s.calls = calls
+	s.simulatedURL = calls.SimulatedURL()
+	s.performedEffects = calls.PerformedEffects()
 	s.add(calls)
 	return nil
 }

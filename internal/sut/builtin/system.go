@@ -31,8 +31,11 @@ type System struct {
 	wiring  sut.Wiring
 	parts   []lifecycle.Part // the parts of the inventory service
 	workers *workergroup.Group
-	events  *workload.EventRelay    // nil unless the profile relays events
-	calls   *workload.ExternalCalls // nil without external effects
+	events  *workload.EventRelay // nil unless the profile relays events
+
+	// These are zero unless handlers or the relay call the simulated service.
+	simulatedURL     string
+	performedEffects func(each func(messageID string, effects int64))
 }
 
 // New checks the profile's effect, and returns the system.
@@ -130,7 +133,7 @@ func (s *System) addWorkers() (err error) {
 	}
 
 	w := &s.wiring
-	config := WorkerConfig(s.Env, s.wiring.Seed, s.calls)
+	config := WorkerConfig(s.Env, s.wiring.Seed, s.simulatedURL)
 	config.Traced = w.Traced
 	c := workergroup.GroupConfig{
 		WorkerConfig: config, Broker: s.RunAddress(), Scope: s.Namespace.Scope(),
@@ -154,10 +157,10 @@ func (s *System) addWorkers() (err error) {
 	return nil
 }
 
-// WorkerConfig returns the settings of the workers of a run. calls may be nil.
-func WorkerConfig(e *sut.Env, seed uint64, calls *workload.ExternalCalls) workergroup.WorkerConfig {
+// WorkerConfig returns the settings of the workers of a run. For simulatedURL, see workload.HandlerEffect.
+func WorkerConfig(e *sut.Env, seed uint64, simulatedURL string) workergroup.WorkerConfig {
 	c := workergroup.ConfigOf(e.Profile, e.Plan)
-	c.RunID, c.Version, c.Seed, c.Effect = e.RunID, e.Version, seed, calls.HandlerEffect(e.Profile.Effect)
+	c.RunID, c.Version, c.Seed, c.Effect = e.RunID, e.Version, seed, workload.HandlerEffect(e.Profile.Effect, simulatedURL)
 	return c
 }
 
@@ -205,5 +208,5 @@ func (*System) Close() {}
 
 // PerformedEffects returns the effects at the built-in HTTP service, or nil if that is not used.
 func (s *System) PerformedEffects() func(each func(messageID string, effects int64)) {
-	return s.calls.PerformedEffects()
+	return s.performedEffects
 }

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -83,39 +84,35 @@ func NewExternalCalls(ctx context.Context, cfg CallsConfig) (*ExternalCalls, err
 		return nil, fmt.Errorf("database: %w", err)
 	}
 	x.relay = &intentRelay{task: intentTask{
-		Postgres: cfg.Postgres(effect.RelayConnections), URL: x.url(e), Key: e.Key, BareKey: e.KeyFormat == profile.KeyBare,
+		Postgres: cfg.Postgres(effect.RelayConnections), URL: cmp.Or(x.SimulatedURL(), e.URL), Key: e.Key, BareKey: e.KeyFormat == profile.KeyBare,
 	}}
 	return x, nil
 }
 
-func (ec *ExternalCalls) url(e *profile.Effect) string {
-	if ec.service != nil {
-		return ec.service.URL()
+// SimulatedURL returns the address of the simulated service, or "" if the profile names a real one.
+func (ec *ExternalCalls) SimulatedURL() string {
+	if ec.service == nil {
+		return ""
 	}
-	return e.URL
+	return ec.service.URL()
 }
 
-// HandlerEffect returns the effect that the workers should perform. The receiver is nil outside a run, as in a later
-// redrive.
-func (ec *ExternalCalls) HandlerEffect(e profile.Effect) profile.Effect {
-	none := profile.Effect{Kind: profile.EffectNone}
-	if e.Via == profile.ViaIntent { // the relay makes the calls
-		return none
+// HandlerEffect returns the effect that the workers should perform. simulatedURL is "" if no simulated service runs, as
+// in a redrive after the run.
+func HandlerEffect(e profile.Effect, simulatedURL string) profile.Effect {
+	relayCalls := e.Via == profile.ViaIntent
+	serviceHasEnded := e.UsesBuiltinEndpoint() && simulatedURL == ""
+	if relayCalls || serviceHasEnded {
+		return profile.Effect{Kind: profile.EffectNone}
 	}
-	if ec != nil {
-		e.URL = ec.url(&e)
-		return e
-	}
-	if e.UsesBuiltinEndpoint() { // the simulated service has ended with its run
-		return none
-	}
+	e.URL = cmp.Or(simulatedURL, e.URL)
 	return e
 }
 
 // PerformedEffects returns an iterator over the messages that had effects at the simulated service, with
 // their number. It returns nil without such a service.
 func (ec *ExternalCalls) PerformedEffects() func(each func(messageID string, effects int64)) {
-	if ec == nil || ec.service == nil {
+	if ec.service == nil {
 		return nil
 	}
 	return func(each func(string, int64)) { ec.service.EachEffect(each) }

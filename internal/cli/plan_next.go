@@ -91,7 +91,7 @@ func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 // plansSteadyRate reports whether a plan is for a constant rate and nothing else, which is what a search measures.
 func (f *planFlags) plansSteadyRate(p *plan.Plan) bool {
 	loadVaries := f.backlog != 0 || f.peak != 0 || f.traffic != ""
-	return !loadVaries && !p.HasOutageTable() && p.Fleet == nil
+	return !loadVaries && !p.HasOutageTable() && !p.IsForFleet()
 }
 
 // suggestWithoutRun is suggestNext for a plan that no run has verified.
@@ -109,12 +109,11 @@ func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun comma
 	if canVerify {
 		length, canVerify = pl.VerificationLength(f.verifyFor)
 	}
-	isFleet := pl.Plan.Fleet != nil
 	isConfirmed := pl.Plan.Met && pl.Plan.RunOfSettings != "" // an earlier run had these settings
 	switch {
 	case len(pl.Plan.MissingRunSets) > 0:
 		return suggestOne("See every figure; a plan of your profile makes the missing run, within --max-rate", shellCommand("report", pl.Dir))
-	case canVerify && isFleet:
+	case canVerify && pl.Plan.IsForFleet():
 		return suggestOne("Run the scenario scaled down, and compare"+lengthText(length), planCommand(forPlan, f.from, true))
 	case canVerify && !isConfirmed:
 		return suggestOne("Run these settings and compare"+lengthText(length), planCommand(forPlan, f.from, true))
@@ -127,7 +126,7 @@ func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun comma
 
 // isBeyondSearch reports whether a plan is about more than a search with its settings could measure.
 func isBeyondSearch(pl *planrun.Planner) bool {
-	hasScenario := pl.Plan.HasOutageTable() || pl.Plan.Fleet != nil || len(pl.Plan.Asked.Campaigns) > 0
+	hasScenario := pl.Plan.HasOutageTable() || pl.Plan.IsForFleet() || len(pl.Plan.Asked.Campaigns) > 0
 	return hasScenario || pl.ExceedsRun()
 }
 

@@ -180,17 +180,20 @@ func (p *Plan) Sets() (sets []string) {
 	return sets
 }
 
-// isForWorkers reports whether the plan is for the built-in workers, rather than for a user's service.
-func (p *Plan) isForWorkers() bool { return p.Scenario != nil }
+// IsForWorkers reports whether the plan is for the built-in workers, rather than for a user's service.
+func (p *Plan) IsForWorkers() bool { return p.Scenario != nil }
+
+// IsForFleet reports whether the plan sizes a fleet of a user's service. The run that verifies it is scaled down.
+func (p *Plan) IsForFleet() bool { return p.Fleet != nil }
 
 // ChoosesServiceRetries reports whether the plan is one for the retry settings of a user's service.
-func (p *Plan) ChoosesServiceRetries() bool { return len(p.Retries) > 0 && !p.isForWorkers() }
+func (p *Plan) ChoosesServiceRetries() bool { return len(p.Retries) > 0 && !p.IsForWorkers() }
 
 // HasOutageTable reports whether Retries has the figures of an outage.
 func (p *Plan) HasOutageTable() bool { return len(p.Retries) > 0 && p.Asked.OutageSeconds > 0 }
 
 // HasVaryingTraffic reports whether the built-in workers were planned for a peak or for recorded traffic.
-func (p *Plan) HasVaryingTraffic() bool { return p.isForWorkers() && p.Scenario.Traffic != "" }
+func (p *Plan) HasVaryingTraffic() bool { return p.IsForWorkers() && p.Scenario.Traffic != "" }
 
 // Implied is a requirement of a plan that no --slo has stated.
 type Implied struct {
@@ -207,7 +210,7 @@ func (p *Plan) ImpliedObjectives() []Implied {
 	switch {
 	case len(p.Implied) > 0:
 		return p.Implied
-	case len(p.Objectives) == 0 && p.Asked.Backlog == 0 && p.Fleet == nil && len(p.Scenarios) == 0:
+	case len(p.Objectives) == 0 && p.Asked.Backlog == 0 && !p.IsForFleet() && len(p.Scenarios) == 0:
 		return []Implied{{KeepUpWithLoad, true}}
 	default:
 		return nil

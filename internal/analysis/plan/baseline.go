@@ -38,9 +38,9 @@ func (p *Plan) Current() *RetryRow {
 // Moments returns the timeline of the plan, which may be empty.
 func (p *Plan) Moments() []Moment {
 	switch {
-	case p.Fleet != nil:
+	case p.IsForFleet():
 		return p.Fleet.Timeline
-	case p.Scenario != nil:
+	case p.IsForWorkers():
 		return p.Scenario.Timeline
 	default:
 		return nil
@@ -142,7 +142,7 @@ func (s Setting) IsCount() bool {
 
 // TotalWorkers returns the planned number of workers or instances, with its noun. It is 0 if there is none.
 func (p *Plan) TotalWorkers() (n int, noun string) {
-	if p.Scenario == nil {
+	if !p.IsForWorkers() {
 		if len(p.Retries) > 0 && len(p.Settings) > 0 {
 			return p.Retries[len(p.Retries)-1].Instances, "instance"
 		}
@@ -154,7 +154,7 @@ func (p *Plan) TotalWorkers() (n int, noun string) {
 	if len(p.Instances) > 0 {
 		return 0, "instance"
 	}
-	if p.Scenario != nil && p.Scenario.Workers > 0 {
+	if p.IsForWorkers() && p.Scenario.Workers > 0 {
 		return p.Scenario.Workers, "worker"
 	}
 	return p.sumOfCounts(workersCountKey), "worker"

@@ -81,7 +81,7 @@ func (check *Check) ExpectsToHold(predicted, worst *result.Result) bool {
 func (check *Check) doubtDisturbedRun(r *result.Result, rows []Comparison) {
 	var doubt string
 	switch noise := describe.Noise(r); {
-	case noise != "" && check.Plan.Scenario != nil && !check.Profile.Expect.BusyMachine:
+	case noise != "" && check.Plan.IsForWorkers() && !check.Profile.Expect.BusyMachine:
 		doubt = noise + "; repeat it on a quiet machine"
 	case r.Backlog != nil && r.Backlog.RateLimited && len(check.implicitMisses(r, rows)) == 0:
 		doubt = "its backlog aged while it was published at --max-rate"

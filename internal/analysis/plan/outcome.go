@@ -118,7 +118,7 @@ func (p *Plan) mainFigures() []profile.Threshold {
 		figures = append(figures, drain)
 	case p.Asked.OutageSeconds > 0:
 		figures = append(figures, age, drain, profile.Threshold{Path: model.StormPath})
-	case p.Fleet != nil || p.HasVaryingTraffic():
+	case p.IsForFleet() || p.HasVaryingTraffic():
 		figures = append(figures, age)
 	default:
 		figures = append(figures, profile.Threshold{Path: model.P99Path})
@@ -145,7 +145,7 @@ func (p *Plan) outcomeAt(path string) Outcome {
 		Before: result.ThresholdOutcome{Expression: path, Observed: p.Current().Simulated.At(path)},
 		After:  result.ThresholdOutcome{Expression: path, Observed: p.Simulated.At(path)},
 	}
-	if v := p.Verification; v != nil && p.Fleet == nil { // the run of a fleet has a smaller scenario
+	if v := p.Verification; v != nil && !p.IsForFleet() { // the run of a fleet has a smaller scenario
 		if i := slices.IndexFunc(v.Rows, func(row Comparison) bool { return row.Path == path }); i >= 0 {
 			o.Measured = v.Rows[i].Measured
 		}

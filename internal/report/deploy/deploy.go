@@ -40,7 +40,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 // Files returns the files for a plan by their names; none unless it has a scaler.
 func Files(p *plan.Plan) (map[string][]byte, error) {
 	files := map[string][]byte{}
-	if p.Fleet == nil || p.Fleet.Scaler == nil {
+	if !p.IsForFleet() || p.Fleet.Scaler == nil {
 		return files, nil
 	}
 	for _, name := range []string{FileScaler, FileAlerts} {

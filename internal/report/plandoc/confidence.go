@@ -95,7 +95,7 @@ func addAssumptions(s *document.Section, p *plan.Plan) {
 	if file := p.Asked.TrafficFile; file != nil { // so that a reader notices a wrong column or unit
 		s.Note(document.Detail, "Traffic", append([]string{file.Name + ": " + file.Reading}, file.Notes...)...)
 	}
-	if p.Fleet != nil {
+	if p.IsForFleet() {
 		s.Note(document.Detail, "Assumed", p.Fleet.Assumptions...)
 	}
 	if p.Assumption != "" {

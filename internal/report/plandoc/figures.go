@@ -124,7 +124,7 @@ func quantityAt(path string) quantity {
 // quantities returns all that a plan predicts, with those of the classes that an objective names.
 func quantities(p *plan.Plan) []quantity {
 	backlog := "Largest backlog"
-	if p.Asked.OutageSeconds > 0 && p.Fleet == nil {
+	if p.Asked.OutageSeconds > 0 && !p.IsForFleet() {
 		backlog = "Backlog after the outage"
 	}
 
@@ -191,7 +191,7 @@ func addExpected(s *document.Section, p *plan.Plan) {
 func retriesTexts(p *plan.Plan) []string {
 	describe := func(r *plan.RetryRow) string {
 		survives := r.SurvivesText()
-		if p.Scenario != nil {
+		if p.IsForWorkers() {
 			survives = format.SurvivedOutage(r.SurvivesSeconds, r.Breaker)
 		}
 

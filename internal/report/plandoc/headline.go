@@ -145,7 +145,7 @@ func leadingMiss(p *plan.Plan) string {
 // worstObjectiveText returns "" if no predicted figure explains the verdict. That of an overload only shows how long it was simulated.
 func worstObjectiveText(p *plan.Plan) string {
 	missed := slices.DeleteFunc(p.ObjectiveOutcomes(), func(o plan.Outcome) bool { return o.IsMet || o.After.Text() == "" })
-	isOverloaded := result.OrZero(p.Simulated.Utilisation) >= 1 && !p.HasVaryingTraffic() && p.Fleet == nil
+	isOverloaded := result.OrZero(p.Simulated.Utilisation) >= 1 && !p.HasVaryingTraffic() && !p.IsForFleet()
 	if len(missed) == 0 || isOverloaded {
 		return ""
 	}

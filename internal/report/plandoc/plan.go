@@ -46,9 +46,9 @@ func toneOf(p *plan.Plan) document.Tone {
 
 func profileName(p *plan.Plan) string {
 	switch {
-	case p.Fleet != nil:
+	case p.IsForFleet():
 		return p.Fleet.Name
-	case p.Scenario != nil:
+	case p.IsForWorkers():
 		return p.Scenario.Name
 	default:
 		return ""

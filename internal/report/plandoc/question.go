@@ -58,7 +58,7 @@ func loadText(p *plan.Plan) string {
 	}
 
 	switch {
-	case p.Fleet != nil:
+	case p.IsForFleet():
 		return p.Fleet.Traffic
 	case p.HasVaryingTraffic():
 		return p.Scenario.Traffic

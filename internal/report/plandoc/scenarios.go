@@ -262,7 +262,7 @@ func addScenarioConfidence(s *document.Section, p *plan.Plan) {
 // addScenario has the details of one scenario, none of which is on the screen.
 func addScenario(section *document.Section, s *plan.Plan, isCheck bool, folder document.Folder) {
 	section.Note(document.Detail, "Question", Question(s))
-	if s.Scenario != nil {
+	if s.IsForWorkers() {
 		section.Note(document.Detail, "Outage", s.Scenario.Outage)
 	}
 

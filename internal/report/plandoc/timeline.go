@@ -25,7 +25,7 @@ func timeline(p *plan.Plan) document.Timeline {
 	switch {
 	case p.IsMissed():
 		return timelineNamed(p, "closest settings")
-	case p.Fleet != nil:
+	case p.IsForFleet():
 		return timelineNamed(p, "fixed fleet")
 	default:
 		return timelineNamed(p, "planned settings")
@@ -40,7 +40,7 @@ func timelineNamed(p *plan.Plan, name string) document.Timeline {
 
 	courses := coursesOf(p, name)
 	panels := append(agePanels(p, courses), backlogPanel(courses))
-	if p.Fleet != nil {
+	if p.IsForFleet() {
 		panels = append(panels, panel("Instances", courses, func(s *plan.State) float64 { return float64(s.Instances) }))
 	}
 
@@ -79,7 +79,7 @@ func timelineOf(moments []plan.Moment, panels []document.Panel) document.Timelin
 }
 
 func outageStart(p *plan.Plan) *float64 {
-	if p.Fleet != nil {
+	if p.IsForFleet() {
 		return p.Fleet.OutageFromSeconds
 	}
 	return p.Scenario.OutageFromSeconds

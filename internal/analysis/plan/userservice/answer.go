@@ -76,7 +76,7 @@ func planUnlessWeak(req plan.Request, m *servicemodel.Model) (*Answer, error) {
 		}
 
 		undecided := newAnswer(req, m)
-		if a.Fleet != nil {
+		if a.IsForFleet() {
 			undecided.addFleet()
 		}
 		undecided.requestCount(weak.countToRun, weak.why)

@@ -35,7 +35,7 @@ func (a *Answer) addBaseline() (err error) {
 		b.RetryRow = a.Retries[0]
 	case len(a.Retries) > 0:
 		b.RetryRow, _, err = predictCurrentRetries(retryQuestion(a.model, &a.req), n)
-	case a.Fleet != nil:
+	case a.IsForFleet():
 		err = a.addFleetBaseline(w, keepsUp)
 	case keepsUp:
 		b.Simulated = servicemodel.PredictSteady(a.model, &a.req.Scenario, n, 1).Figures

@@ -25,7 +25,7 @@ func (a *Answer) addQueueDoubts() {
 	}
 
 	hasRetries := a.req.Outage > 0 || m.Attempts.FailShare > 0
-	keepsDelays := a.Fleet != nil // a plan of retry settings replaces delays that block each other
+	keepsDelays := a.IsForFleet() // a plan of retry settings replaces delays that block each other
 	if delays := m.Retries.Current.Delays; keepsDelays && m.Queues.BlocksDelays(delays) && hasRetries {
 		a.addLastingDoubt(blockedDelaysText(delays) + "; use one delay, or a queue for each")
 	}

@@ -96,7 +96,7 @@ func listWith(leader *Answer, drafts []*Answer, p *profile.Profile, runs []model
 	}
 
 	counts, err := model.Map(drafts, func(a *Answer) (n int, err error) {
-		if retries != nil && a.Fleet != nil {
+		if retries != nil && a.IsForFleet() {
 			if a, err = build(a.asked, p, runs, retries); err != nil {
 				return 0, err
 			}
@@ -181,7 +181,7 @@ func commonFleet(answers []*Answer, needed []int) *plan.Fleet {
 	var fleets []*plan.Fleet
 	least := 0
 	for i, a := range answers {
-		if a.Fleet != nil && a.Fleet.Scaler != nil {
+		if a.IsForFleet() && a.Fleet.Scaler != nil {
 			fleets = append(fleets, a.Fleet)
 			least = max(least, a.Fleet.Scaler.Min)
 		} else {

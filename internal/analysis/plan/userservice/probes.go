@@ -49,7 +49,7 @@ func NextProbe(p *profile.Profile, runs []model.Run, answer *Answer) *plan.Probe
 	}
 
 	count := answer.nextCount()
-	fleetLacksSecondCount := answer.Fleet != nil && !m.Curve.ShowsScaling() // it cannot be planned at all until then
+	fleetLacksSecondCount := answer.IsForFleet() && !m.Curve.ShowsScaling() // it cannot be planned at all until then
 	if count > 0 && fleetLacksSecondCount {
 		return capacityProbe(m, count)
 	}

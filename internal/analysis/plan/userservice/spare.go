@@ -52,7 +52,7 @@ func addSpare(a *Answer, req *plan.Request, p *profile.Profile) {
 	if req.Before != nil && a.Before != nil {
 		a.Before.Instances = req.Before.Service.Count
 	}
-	if a.Fleet != nil {
+	if a.IsForFleet() {
 		addSpareToFleet(a.Fleet, spare)
 	}
 

@@ -44,9 +44,9 @@ func (a *Answer) WhyNotRun() string {
 		return a.Plan.WhyNotRun()
 	case a.IsMissed():
 		return "the runs have shown that it is missed"
-	case a.Fleet != nil && a.model.HasNewRetries:
+	case a.IsForFleet() && a.model.HasNewRetries:
 		return "the run of a fleet keeps the current retries"
-	case a.Fleet != nil: // its run is scaled down, and keeps the retry settings
+	case a.IsForFleet(): // its run is scaled down, and keeps the retry settings
 		return ""
 	case a.ExceedsRun():
 		return fmt.Sprintf("a run starts at most %d instances", MaxRunInstances())
@@ -72,7 +72,7 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 	v := verifier{model: a.model, req: &a.req.Scenario, chosen: &a.chosenPrediction}
 	var sets []string
 	switch {
-	case a.Fleet != nil:
+	case a.IsForFleet():
 		sets = v.scaleDownFleet(check, length)
 	case len(a.Retries) > 0:
 		sets = v.shortenOutage(check, length)

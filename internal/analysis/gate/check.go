@@ -204,7 +204,7 @@ func (r *Report) CanStop() bool {
 	if r.Status == Fail {
 		// Proving a changed value takes one pair more than proving a changed outcome. Wait for that pair, so that
 		// the answer suggests the trailers for both.
-		awaitsValue := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.isValue() && !c.Final })
+		awaitsValue := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.isValue && !c.Final })
 		return !awaitsValue && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Final && c.Status == Fail })
 	}
 	return !slices.ContainsFunc(r.Checks, r.mayYetFail)

@@ -33,7 +33,7 @@ func (r *Report) conclusion() Conclusion {
 		return r.passConclusion()
 	case r.Status == Undecided:
 		return r.undecidedConclusion()
-	case r.Status == Fail && r.Checks[r.worstFirst()[0]].isValue():
+	case r.Status == Fail && r.Checks[r.worstFirst()[0]].isValue:
 		return ChangedValues
 	case r.Status == Fail:
 		return Regression

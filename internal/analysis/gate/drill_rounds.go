@@ -54,6 +54,7 @@ func (d *drillRounds) judgeRounds() Check {
 	severity := func(c Check) int { return slices.Index(drillStatusOrder, c.Status) }
 	worst := slices.MaxFunc(all, func(a, b Check) int { return severity(a) - severity(b) })
 	worst.Name = drillPrefix + d.candidate[0].Name
+	worst.IsDrill = true
 	worst.Final = isDefect(worst) || allFinal(all)
 	for _, c := range all {
 		if c.Status == Info {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
@@ -133,15 +132,13 @@ func (r *Report) FailsPrediction() bool {
 
 // FailsScenario reports whether a scenario has failed the change.
 func (r *Report) FailsScenario() bool {
-	return slices.ContainsFunc(r.Checks, func(c Check) bool { return c.isScenario() && c.Status == Fail })
+	return slices.ContainsFunc(r.Checks, func(c Check) bool { return c.isScenario && c.Status == Fail })
 }
-
-func (c *Check) isScenario() bool { return c.isPredicted && strings.Contains(c.Name, scenarioPrefix) }
 
 // NoteScenarios names the scenarios that a gate of stored results has not checked.
 func (r *Report) NoteScenarios(names []string) {
 	for _, name := range names {
-		r.add(Check{Name: scenarioPrefix + name, Status: Unknown, Reason: "stored results are not simulated; use plan --check", Final: true, isPredicted: true})
+		r.add(Check{Name: scenarioPrefix + name, Status: Unknown, Reason: "stored results are not simulated; use plan --check", Final: true, isPredicted: true, isScenario: true})
 	}
 }
 

@@ -93,7 +93,7 @@ func (s *Scenario) compareSides(isSimulated bool) Check {
 }
 
 func (s *Scenario) newCheck(reason string) Check {
-	return Check{Name: scenarioPrefix + s.Name, Status: Pass, Reason: reason, Final: true, isPredicted: true}
+	return Check{Name: scenarioPrefix + s.Name, Status: Pass, Reason: reason, Final: true, isPredicted: true, isScenario: true}
 }
 
 func (s *Scenario) blame(c *Check, e evidence) {

@@ -59,7 +59,7 @@ func (r *Report) Unchecked() (names []string) {
 var drillRuleKeys = []string{"service.writes", "service.done", "service.discards_invalid", "service.late_events", "service.best_effort", "service.outputs"}
 
 func (r *Report) editedRules() []string {
-	if len(r.checksWith((*Check).isDrill)) == 0 {
+	if !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.IsDrill }) {
 		return nil
 	}
 

@@ -2,7 +2,6 @@ package gate
 
 import (
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
@@ -52,6 +51,7 @@ type Check struct {
 	LimitIsMinWait bool         // Allowed is Policy.MinWaitEffect, as a fraction of the baseline's value
 	Final          bool         // more runs are unlikely to change Status
 	IsTailMetric   bool         // the metric is a worst case, such as a p99 or a maximum
+	IsDrill        bool         // it compares the runs of a drill
 
 	difference *difference    // nil unless the sides differ; statusOf then gives the Status
 	outcome    *outcomeChange // nil unless the check is that of an outcome
@@ -60,6 +60,8 @@ type Check struct {
 	scale        float64 // for a cost or a tail, the factor that converts Worse and Allowed to the metric's unit; else 0
 	standsAlone  bool    // Reason needs no name before it
 	isPredicted  bool    // a model has made it; see Prediction
+	isScenario   bool    // it is the predicted check of one scenario
+	isValue      bool    // it is the change of one column or path
 	isDiagnosis  bool    // Name is the code of a diagnosis that only the candidate has
 	isKey        bool    // Name is a changed profile key that never acted
 	isOutOfScope bool    // the gate does not judge it, so the headline does not name it
@@ -88,8 +90,6 @@ func (c *Check) isUnjudgedMetric() bool {
 	isUnjudged := c.Status == Unknown || c.Status == Noisy
 	return c.isMetric() && isUnjudged
 }
-
-func (c *Check) isDrill() bool { return strings.HasPrefix(c.Name, drillPrefix) }
 
 // markInfo keeps a check's numbers but removes its verdict. If the check would have failed,
 // whyNotJudged is appended to its reason.

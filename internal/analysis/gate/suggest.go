@@ -51,7 +51,7 @@ const outcomeMargin = 2.5
 
 // suggestedTrailer returns a trailer that accepts the change of a check, and little more.
 func (c *Check) suggestedTrailer() string {
-	if c.isValue() || c.isScenario() {
+	if c.isValue || c.isScenario {
 		return fmt.Sprintf("%s: %s; REASON", AllowTrailer, c.trailerName())
 	}
 	bound, relative := c.suggestedBound()

@@ -90,11 +90,11 @@ func (r *Report) kindOf(c *Check) Kind {
 		return KindCapacity
 	case c.isPredicted:
 		return KindPredicted
-	case c.isDrill():
+	case c.IsDrill:
 		return KindDrill
 	case c.outcome != nil, c.Name == checkNewValues:
 		return KindOutcome
-	case c.isValue():
+	case c.isValue:
 		return KindValue
 	case c.Name == checkValues:
 		return KindValues

@@ -2,7 +2,6 @@ package gate
 
 import (
 	"fmt"
-	"strings"
 
 	"spillway/internal/result"
 	"spillway/internal/validate/values"
@@ -15,8 +14,6 @@ const (
 	checkNewValues = "new values"
 	valuePrefix    = "value " // starts the name of the check of a column or path
 )
-
-func (c *Check) isValue() bool { return strings.HasPrefix(c.Name, valuePrefix) }
 
 // valueProofs maps each values.Proof to the gate's strength of evidence, and a caveat for its
 // reason.
@@ -40,7 +37,7 @@ func valueChecks(found *values.Findings) (checks []Check) {
 	for _, v := range found.Changed {
 		name := valuePrefix + v.Name
 		proof := valueProofs[v.Proof]
-		check := Check{Name: name, Reason: valueText(&v) + proof.caveat, Final: v.Proof != values.Suspected, standsAlone: true}
+		check := Check{Name: name, Reason: valueText(&v) + proof.caveat, Final: v.Proof != values.Suspected, standsAlone: true, isValue: true}
 		check.difference = &difference{harm: behaviour, evidence: proof.evidence, label: name}
 		check.exampleRow = v.Example
 		check.problem.Fix = valueFix(&v)

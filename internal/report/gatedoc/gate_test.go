@@ -41,7 +41,7 @@ func drilled(t *testing.T, status gate.Status, change func(*gatetest.Service), c
 	t.Helper()
 	r := gatetest.Gated(t, 1, nil, change)
 	r.Base = "1a2b3c4, the merge base with origin/main"
-	r.Checks = slices.Concat(r.Checks, []gate.Check{{Name: "drill duplicate-delivery", Status: gate.Pass, Reason: "6 duplicates, none applied twice", Final: true}}, checks)
+	r.Checks = slices.Concat(r.Checks, []gate.Check{{Name: "drill duplicate-delivery", IsDrill: true, Status: gate.Pass, Reason: "6 duplicates, none applied twice", Final: true}}, checks)
 	r.Status = status
 	return r
 }
@@ -52,11 +52,11 @@ func TestGate_golden(t *testing.T) {
 	gatetest.Loses(lost[0])
 	for name, r := range map[string]*gate.Report{
 		"pass": drilled(t, gate.Pass, nil,
-			gate.Check{Name: "drill crash-before-ack", Status: gate.Known, Reason: "the baseline fails it too: 2 messages were lost", Final: true}),
+			gate.Check{Name: "drill crash-before-ack", IsDrill: true, Status: gate.Known, Reason: "the baseline fails it too: 2 messages were lost", Final: true}),
 		"n-plus-1": drilled(t, gate.Fail, gatetest.NPlusOne),
 		"drill": drilled(t, gate.Broken, nil,
-			gate.Check{Name: "drill crash-before-ack", Status: gate.Broken, Reason: "6 messages were acked and lost"},
-			gate.Check{Name: "drill failed-commit", Status: gate.Unknown, Reason: "fail, and not compared with the baseline"}),
+			gate.Check{Name: "drill crash-before-ack", IsDrill: true, Status: gate.Broken, Reason: "6 messages were acked and lost"},
+			gate.Check{Name: "drill failed-commit", IsDrill: true, Status: gate.Unknown, Reason: "fail, and not compared with the baseline"}),
 		"broken":   gatetest.Judged(t, resulttest.Runs(1, 40, 1), lost, true),
 		"slowed":   judged(t, gate.Gate{}, 44),
 		"accepted": judged(t, gate.Gate{AcceptFor: []string{"it is needed"}}, 44),
@@ -160,7 +160,7 @@ func TestGate_usersTextStaysTextInMarkdown(t *testing.T) {
 		r := drilled(t, gate.Fail, nil,
 			gate.Check{Name: "log", Status: gate.Fail, Reason: text + " in `" + sql + "`"},
 			gate.Check{Name: text, Status: gate.Pass, Reason: "is a new table"},
-			gate.Check{Name: "drill poison", Status: gate.Known, Reason: text})
+			gate.Check{Name: "drill poison", IsDrill: true, Status: gate.Known, Reason: text})
 		r.AcceptedFor = []string{text}
 		return documenttest.Comment(t, documentOf(r))
 	}

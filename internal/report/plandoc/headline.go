@@ -2,7 +2,6 @@ package plandoc
 
 import (
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -60,10 +59,13 @@ func reservations(p *plan.Plan) (text string) {
 func proposal(p *plan.Plan, n int) string {
 	count, noun := p.TotalWorkers()
 	subject := result.Plural(count, noun)
-	if slices.ContainsFunc(p.ChangedSettings(), plan.Setting.IsCount) {
+	switch {
+	case slices.ContainsFunc(p.ChangedSettings(), plan.Setting.IsCount):
 		n--
-	} else {
-		subject = "the current " + strings.TrimPrefix(subject, "1 ")
+	case count == 1:
+		subject = "the current " + noun
+	default:
+		subject = "the current " + subject
 	}
 
 	verb := " are enough"

@@ -173,7 +173,7 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 func (b board) faults(source common.DataSourceRef) cog.Builder[dashboard.AnnotationQuery] {
 	active := forSelectedRun("max by (kind) (max_over_time(spillway_fault_active{@}[$__interval])) > 0")
 	if b.multiRun {
-		active = "max by (kind) (max_over_time(spillway_fault_active" + selectedRuns + "}[$__interval])) > 0"
+		active = "max by (kind) (max_over_time(spillway_fault_active{" + selectedRuns + "}[$__interval])) > 0"
 	}
 	return dashboard.NewAnnotationQueryBuilder().Name("Faults").Datasource(source).Enable(true).IconColor("red").
 		Expr(active).Step(minStep).TitleFormat("{{kind}}").TagKeys("kind")

@@ -14,6 +14,11 @@ import (
 // pastRuns is how far back the dashboards find runs by default.
 const pastRuns = "7d"
 
+// selectorOf selects a metric's series. runs is the matcher of their runs: selectedRuns, or the placeholder @.
+func selectorOf(metric, runs string, matchers ...string) string {
+	return metric + "{" + strings.Join(append([]string{runs}, matchers...), ",") + "}"
+}
+
 // lastInRange is the last sample in the dashboard's range, for an instant query.
 func lastInRange(selector string) string { return "last_over_time(" + selector + "[$__range])" }
 
@@ -85,13 +90,13 @@ func ifEverPositive(selector, expr string) string {
 }
 
 // encodeOneHot turns a gauge with one series for each label value, of which at most one ends at 1, into a
-// single number: 1 for the first of values, 2 for the second, and so on, or 0 for none. selector
-// lacks its closing brace, and aggregate is an operator with its grouping, such as "max". last is
+// single number: 1 for the first of values, 2 for the second, and so on, or 0 for none. runs is
+// as for selectorOf, and aggregate is an operator with its grouping, such as "max". last is
 // lastOfRun or lastInRange.
-func encodeOneHot(aggregate string, last func(selector string) string, selector, label string, values ...string) string {
+func encodeOneHot(aggregate string, last func(selector string) string, metric, runs, label string, values ...string) string {
 	terms := make([]string, len(values))
 	for i, v := range values {
-		terms[i] = fmt.Sprintf("%d * %s(%s)", i+1, aggregate, last(fmt.Sprintf("%s,%s=%q}", selector, label, v)))
+		terms[i] = fmt.Sprintf("%d * %s(%s)", i+1, aggregate, last(selectorOf(metric, runs, fmt.Sprintf("%s=%q", label, v))))
 	}
 	return strings.Join(terms, " + ")
 }

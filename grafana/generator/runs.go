@@ -6,9 +6,8 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/units"
 )
 
-// selectedRuns selects the runs of a multi-run board. It lacks its closing brace, so that callers
-// can add matchers.
-const selectedRuns = `{run_id=~"$runs"`
+// selectedRuns matches the runs of a multi-run board.
+const selectedRuns = `run_id=~"$runs"`
 
 const sideBySideTitle = "Runs side by side"
 
@@ -25,32 +24,32 @@ func sideBySide() board {
 			{"Speed", []panel{
 				perRunGraph("Throughput", "messages per second", units.Short,
 					"First-time effects, as the mean of each step. If throughput is below the offered rate, messages are queueing or being retried.",
-					slope("spillway_handled_total"+selectedRuns+`,result="applied"}`, runLabels)),
+					slope(selectorOf("spillway_handled_total", selectedRuns, `result="applied"`), runLabels)),
 				p99SoFar("Confirm p99", "The time from a publish to its confirm", "spillway_confirm_latency_seconds", finalConfirm),
 				p99SoFar("Acceptance p99", "The time from when a message was due until its confirm", "spillway_acceptance_latency_seconds", finalAcceptance),
 				p99SoFar("Latency p99", "The time from when a message was due until its effect", "spillway_sojourn_seconds", finalSojourn),
 			}},
 			{"Queues and retries", []panel{
 				perRunGraph("Ready in the work queue", "messages", units.Short,
-					"The queue depth reported by the broker. Steady growth means that the workers cannot keep up.", peakPerRun("spillway_queue_ready_messages", `,queue="work"`)),
+					"The queue depth reported by the broker. Steady growth means that the workers cannot keep up.", peakPerRun("spillway_queue_ready_messages", `queue="work"`)),
 				perRunGraph("Oldest unsettled message", "age, seconds", units.Seconds,
 					"The age is measured from the message's due time. The highest point is the run's oldest-message age.",
-					capped(peakPerRun("spillway_oldest_age_seconds", `,place="unsettled"`), sumBy([]string{runLabels})+"("+finalValue(finalAge+selectedRuns+"}")+")")),
+					capped(peakPerRun("spillway_oldest_age_seconds", `place="unsettled"`), sumBy([]string{runLabels})+"("+finalValue(selectorOf(finalAge, selectedRuns))+")")),
 				stormPerRun(),
 				soFarGraph("Amplification", "deliveries per message", units.Short,
 					"Deliveries per distinct message, over the run so far. 1 means no retries and no duplicates.", finalAmplification,
-					fmt.Sprintf("%s / (%s > 0)", peakPerRun("spillway_deliveries_total", ""), peakPerRun("spillway_distinct_deliveries_total", ""))),
+					fmt.Sprintf("%s / (%s > 0)", peakPerRun("spillway_deliveries_total"), peakPerRun("spillway_distinct_deliveries_total"))),
 			}},
 		},
 	}
 }
 
 func stormPerRun() panel {
-	mixed := fmt.Sprintf("(%s unless %s)", finalValue(unsmoothedStormGauge+selectedRuns+"}"), finalValue(stormGauge+selectedRuns+"}"))
+	mixed := fmt.Sprintf("(%s unless %s)", finalValue(selectorOf(unsmoothedStormGauge, selectedRuns)), finalValue(selectorOf(stormGauge, selectedRuns)))
 	g := perRunGraph("Retry returns", "messages per second", units.Short,
 		"Messages returning from a retry. The highest point is the run's retry storm size. If a run of an earlier release is selected, all lines are unsmoothed.",
-		peakPerRun(stormGauge, "")+" unless on () "+mixed)
-	g.series = append(g.series, series{g.series[0].legend + ", unsmoothed", peakPerRun(unsmoothedStormGauge, "") + " and on () " + mixed})
+		peakPerRun(stormGauge)+" unless on () "+mixed)
+	g.series = append(g.series, series{g.series[0].legend + ", unsmoothed", peakPerRun(unsmoothedStormGauge) + " and on () " + mixed})
 	return g
 }
 
@@ -59,40 +58,40 @@ func stormPerRun() panel {
 // labels, and a table merges them into one row.
 const maxPerRun = "max without (job, instance, verdict, caveat, entry, version, revision, goversion) "
 
-// finalPerRun is the final value of a gauge for each run. matchers is empty or begins with a comma.
-func finalPerRun(metric, matchers string) string {
-	return maxPerRun + "(" + lastInRange(metric+selectedRuns+matchers+"}") + ")"
+// finalPerRun is the final value of a gauge for each run.
+func finalPerRun(metric string, matchers ...string) string {
+	return maxPerRun + "(" + lastInRange(selectorOf(metric, selectedRuns, matchers...)) + ")"
 }
 
 func results() panel {
 	verdict := verdictOf(maxPerRun, selectedRuns, lastInRange)
 	columns := []column{{
 		title: "Verdict", unit: allDigits, valueNames: verdictNames(),
-		expr: verdict + " or 0 * " + finalPerRun("spillway_build_info", ""), // a run without a verdict has a row, too
+		expr: verdict + " or 0 * " + finalPerRun("spillway_build_info"), // a run without a verdict has a row, too
 	}}
 	for _, m := range measures() {
-		columns = append(columns, column{title: m.title, unit: m.unit, expr: finalPerRun(m.metric, "")})
+		columns = append(columns, column{title: m.title, unit: m.unit, expr: finalPerRun(m.metric)})
 		if m.metric == finalAge {
-			columns = append(columns, column{title: "Age in production", unit: m.unit, expr: finalPerRun(finalProductionAge, "")})
+			columns = append(columns, column{title: "Age in production", unit: m.unit, expr: finalPerRun(finalProductionAge)})
 		}
 	}
 	for _, v := range violations() {
 		columns = append(columns, column{
 			title: v.title, unit: allDigits, thresholds: zeroIsGood(),
-			expr: finalPerRun("spillway_account_messages", `,entry="`+v.entry+`"`) + " and " + finalPerRun("spillway_verdict", "") + " > 0",
+			expr: finalPerRun("spillway_account_messages", `entry="`+v.entry+`"`) + " and " + finalPerRun("spillway_verdict") + " > 0",
 		})
 	}
 	columns = append(columns, column{ // an earlier release has sent only the total
 		title: "Valid parked", unit: allDigits, thresholds: []threshold{{"green", 0}, {"yellow", 1}},
-		expr: finalPerRun("spillway_account_messages", `,entry="parked_valid"`) + " or " + finalPerRun("spillway_account_messages", `,entry="parked"`) + " == 0",
+		expr: finalPerRun("spillway_account_messages", `entry="parked_valid"`) + " or " + finalPerRun("spillway_account_messages", `entry="parked"`) + " == 0",
 	})
 	for _, m := range resources() {
-		columns = append(columns, column{title: m.title, unit: m.unit, expr: finalPerRun(m.metric, "")})
+		columns = append(columns, column{title: m.title, unit: m.unit, expr: finalPerRun(m.metric)})
 	}
-	unsmoothed := finalPerRun(finalUnsmoothedStorm, "")
+	unsmoothed := finalPerRun(finalUnsmoothedStorm)
 	columns = append(columns, column{ // only if a run of an earlier release lacks the smoothed size
 		title: "Unsmoothed retry storm size", unit: "suffix: returns/s",
-		expr: unsmoothed + " and on () (" + unsmoothed + " unless " + finalPerRun(finalStorm, "") + ")",
+		expr: unsmoothed + " and on () (" + unsmoothed + " unless " + finalPerRun(finalStorm) + ")",
 	})
 	return table{
 		title: "Runs", width: gridWidth, sortBy: "Run",
@@ -103,13 +102,13 @@ func results() panel {
 			{label: "profile", title: "Profile"}, {label: "broker", title: "Broker"},
 			{label: "label_command", title: "Command"}, {label: "label_settings", title: "Settings"}, {label: "label_commit", title: "Commit"},
 		},
-		columns: append(columns, column{title: "Finished", unit: "dateTimeAsLocal", expr: "1000 * " + finalPerRun(finishedAt, "")}),
+		columns: append(columns, column{title: "Finished", unit: "dateTimeAsLocal", expr: "1000 * " + finalPerRun(finishedAt)}),
 	}
 }
 
 // differingSettings has a row for each run and key, unless all selected runs have the same value.
 func differingSettings() panel {
-	changed := "max by (broker, run_id, profile, key, value, default) (" + lastInRange("spillway_changed_setting_info"+selectedRuns+"}") + ")"
+	changed := "max by (broker, run_id, profile, key, value, default) (" + lastInRange(selectorOf("spillway_changed_setting_info", selectedRuns)) + ")"
 	runs := "scalar(count(count by (run_id) (" + changed + ")))" // every run has a series, since load.duration has no default
 	return table{
 		title: "Settings that differ", width: gridWidth, sortBy: "Setting",
@@ -131,10 +130,10 @@ func differingSettings() panel {
 // load, so that a commit which tunes a setting continues it. It leaves out the runs that say nothing about a commit: those that are invalid or interrupted, and those of
 // commands that overload the system, break it or shorten runs on purpose.
 func trend() []panel {
-	const matchers = `,label_commit!="",label_command!~"search|sweep|plan|drill"`
-	isValid := finalPerRun("spillway_verdict", matchers+`,verdict="invalid"`) + " == 0"
-	wasInterrupted := finalPerRun("spillway_result_caveat", matchers+`,caveat="interrupted"`) + " == 1"
-	isOtherRunOfGate := finalPerRun("spillway_verdict", `,label_command="gate",label_settings!="candidate"`) // its baseline, drills and backlogs
+	const matchers = `label_commit!="",label_command!~"search|sweep|plan|drill"`
+	isValid := finalPerRun("spillway_verdict", matchers, `verdict="invalid"`) + " == 0"
+	wasInterrupted := finalPerRun("spillway_result_caveat", matchers, `caveat="interrupted"`) + " == 1"
+	isOtherRunOfGate := finalPerRun("spillway_verdict", `label_command="gate",label_settings!="candidate"`) // its baseline, drills and backlogs
 	ofComparableRuns := func(metric string) string {
 		runs := fmt.Sprintf("%s and %s unless %s unless %s", finalPerRun(metric, matchers), isValid, wasInterrupted, isOtherRunOfGate)
 		withLoad := fmt.Sprintf(`label_replace(%s, "load", "$1", "label_settings", "(.*?)(?: · .*)?")`, runs) // see describe.SettingsOf
@@ -167,7 +166,7 @@ func perRunGraph(title, axis, unit, description, expr string) graph {
 
 // soFarGraph is a perRunGraph of a value that covers the run so far. Each line ends at the gauge final.
 func soFarGraph(title, axis, unit, description, final, soFar string) panel {
-	g := perRunGraph(title, axis, unit, description+" The last point is the value in result.json.", peakPerRun(final, "")+" or "+soFar)
+	g := perRunGraph(title, axis, unit, description+" The last point is the value in result.json.", peakPerRun(final)+" or "+soFar)
 	g.cumulative = true
 	return g
 }
@@ -176,13 +175,13 @@ func p99SoFar(title, what, histogram, final string) panel {
 	return soFarGraph(title, "latency, seconds", units.Seconds, what+", over the run so far, estimated from histogram buckets.", final, quantilePerRun(0.99, histogram))
 }
 
-// peakPerRun sums the peaks of each run's series. matchers is empty or begins with a comma.
-func peakPerRun(metric, matchers string) string {
-	return fmt.Sprintf("sum by (%s) (%s)", runLabels, peak(metric+selectedRuns+matchers+"}"))
+// peakPerRun sums the peaks of each run's series.
+func peakPerRun(metric string, matchers ...string) string {
+	return fmt.Sprintf("sum by (%s) (%s)", runLabels, peak(selectorOf(metric, selectedRuns, matchers...)))
 }
 
 // quantilePerRun is a quantile of each run's samples up to each step.
 func quantilePerRun(q float64, metric string) string {
-	return fmt.Sprintf("histogram_quantile(%[1]v, sum by (%[2]s) (last_over_time(%[3]s%[4]s}[$__interval])))"+
-		" or histogram_quantile(%[1]v, sum by (%[2]s, le) (last_over_time(%[3]s_bucket%[4]s}[$__interval])))", q, runLabels, metric, selectedRuns)
+	return fmt.Sprintf("histogram_quantile(%[1]v, sum by (%[2]s) (last_over_time(%[3]s{%[4]s}[$__interval])))"+
+		" or histogram_quantile(%[1]v, sum by (%[2]s, le) (last_over_time(%[3]s_bucket{%[4]s}[$__interval])))", q, runLabels, metric, selectedRuns)
 }

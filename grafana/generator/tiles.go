@@ -20,7 +20,7 @@ var running = "(max(last_over_time(spillway_build_info{@}[130s])) unless on () "
 // headline returns the stat panels of the verdict and the four measures.
 func headline() []panel {
 	panels := []panel{statPanel{
-		title: "Verdict", width: narrowWidth, expr: fmt.Sprintf("%d * %s or %s", runningValue, running, verdictOf("max", "{@", lastOfRun)),
+		title: "Verdict", width: narrowWidth, expr: fmt.Sprintf("%d * %s or %s", runningValue, running, verdictOf("max", "@", lastOfRun)),
 		valueNames: verdictNames(),
 		description: "A yellow pass has the caveats that it names, and spillway report explains them. Invalid means that the measurement cannot be trusted, or that a threshold is undecided. " +
 			"A run that was killed turns from running to unknown after two minutes.",
@@ -83,7 +83,7 @@ const countWidth = 3
 func detailStats() []panel {
 	panels := []panel{statPanel{
 		title: "Phase", width: countWidth,
-		expr:        "6 * " + audited + " or " + encodeOneHot("max", lastOfRun, "spillway_phase{@", "phase", "warm-up", "load", "drain", "redrive", "audit"),
+		expr:        "6 * " + audited + " or " + encodeOneHot("max", lastOfRun, "spillway_phase", "@", "phase", "warm-up", "load", "drain", "redrive", "audit"),
 		description: "The latest phase. Rates are meaningful during the load; no new messages are offered during the drain.",
 		valueNames: []valueName{
 			{"starting", "text"}, {"warm-up", "text"}, {"load", "blue"}, {"drain", "text"}, {"redrive", "text"}, {"audit", "text"}, {"finished", "text"},

@@ -27,13 +27,13 @@ func caveats() []caveat {
 	}
 }
 
-// verdictOf returns a query for the verdict with its caveats. runs is a selector without its closing brace, and aggregate
-// and last are as for encodeOneHot. A run that an earlier release has sent lacks the series of some caveats, and keeps the others.
+// verdictOf returns a query for the verdict with its caveats. The parameters are as for encodeOneHot.
+// A run that an earlier release has sent lacks the series of some caveats, and keeps the others.
 func verdictOf(aggregate, runs string, last func(selector string) string) string {
-	sum := encodeOneHot(aggregate, last, "spillway_verdict"+runs, "verdict", "pass", "fail", "invalid")
-	zero := "0 * " + aggregate + "(" + last("spillway_verdict"+runs+"}") + ")"
+	sum := encodeOneHot(aggregate, last, "spillway_verdict", runs, "verdict", "pass", "fail", "invalid")
+	zero := "0 * " + aggregate + "(" + last(selectorOf("spillway_verdict", runs)) + ")"
 	for bit, c := range caveats() {
-		sum += fmt.Sprintf(" + (%d * (%s(%s) > bool 0) or %s)", caveatUnit<<bit, aggregate, last(c.metric+runs+","+c.matcher+"}"), zero)
+		sum += fmt.Sprintf(" + (%d * (%s(%s) > bool 0) or %s)", caveatUnit<<bit, aggregate, last(selectorOf(c.metric, runs, c.matcher)), zero)
 	}
 	return sum
 }

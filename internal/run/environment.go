@@ -66,12 +66,12 @@ func (r *run) colocated() bool {
 	return !slices.ContainsFunc(messageHosts, func(host string) bool { return !address.IsLoopback(host) })
 }
 
-// files returns the sorted relative paths of the files in the results directory.
-func (r *run) files() []string {
+// filesIn returns the sorted relative paths of the files in the results directory.
+func filesIn(dir string) []string {
 	var names []string
-	_ = filepath.WalkDir(r.opts.Dir, func(path string, entry os.DirEntry, err error) error {
+	_ = filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
-			if name, err := filepath.Rel(r.opts.Dir, path); err == nil && !owned.IsBookkeeping(name) {
+			if name, err := filepath.Rel(dir, path); err == nil && !owned.IsBookkeeping(name) {
 				names = append(names, name)
 			}
 		}

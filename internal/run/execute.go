@@ -40,7 +40,7 @@ func (r *run) execute(ctx context.Context) error {
 	defer stopWatching()
 	aliveCtx, cancelAlive := context.WithCancel(ctx)
 	defer cancelAlive()
-	offerCtx, cancel := r.offerContext(aliveCtx)
+	offerCtx, cancel := offerContext(aliveCtx, r.opts.MaxTime)
 	defer cancel()
 
 	finishParts, err := r.startParts(ctx)
@@ -126,11 +126,11 @@ func (r *run) startParts(ctx context.Context) (finish func(), err error) {
 
 // offerContext returns a context that is cancelled when the load must stop: on an interrupt, or
 // when --max-time expires.
-func (r *run) offerContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	if r.opts.MaxTime == 0 {
+func offerContext(ctx context.Context, maxTime time.Duration) (context.Context, context.CancelFunc) {
+	if maxTime == 0 {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeoutCause(ctx, r.opts.MaxTime, errOutOfTime)
+	return context.WithTimeoutCause(ctx, maxTime, errOutOfTime)
 }
 
 // offer runs the faults concurrently with the load, which has already started. It returns when
@@ -161,7 +161,7 @@ func (r *run) offer(offerCtx, sendCtx context.Context, abandonUnconfirmed contex
 	_ = confirmLimitGroup.Wait()
 	_ = faultsGroup.Wait()
 
-	r.phases = append(r.phases, r.loadPhases(loadStart, r.OfferedUntil)...)
+	r.phases = append(r.phases, loadPhases(loadStart, r.OfferedUntil)...)
 }
 
 // minConfirmWait keeps a short drain.timeout from shedding the last messages on a slow machine.
@@ -191,7 +191,7 @@ func (r *run) loadStart() time.Duration {
 
 // loadPhases splits the offered load into the warm-up and load phases. Publishing a backlog counts
 // as warm-up.
-func (r *run) loadPhases(loadStart, end time.Duration) []result.Phase {
+func loadPhases(loadStart, end time.Duration) []result.Phase {
 	switch {
 	case end <= loadStart:
 		return []result.Phase{phase(lifecycle.PhaseWarmup, lifecycle.LeadTime, end)}

@@ -79,7 +79,7 @@ func (r *run) addWarnings(res *result.Result, f *validate.Findings) {
 			WithFix("rely on the rates")
 	}
 
-	f.WarnOf(result.CodeMaskedSecret, r.maskedSecretsWarning())
+	f.WarnOf(result.CodeMaskedSecret, maskedSecretsWarning(r.Profile.MaskedKeys()))
 	r.warnBehind(res, f)
 	r.warnEmulator(f)
 

@@ -59,7 +59,7 @@ func (r *run) partialResult() *result.Result {
 		},
 	}
 
-	res.Phases = r.loadPhases(r.loadStart(), now)
+	res.Phases = loadPhases(r.loadStart(), now)
 	r.omitUnmeasured(res)
 	res.Observed &^= result.SeeDuplicates // only the audit counts effects
 	result.OmitUnobserved(res)

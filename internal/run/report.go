@@ -13,6 +13,7 @@ import (
 
 	"spillway/internal/analysis/advice"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/rundoc"
@@ -121,7 +122,7 @@ func (r *run) rates() result.Rates {
 	e := end.counts
 	rates := result.Rates{
 		Offered: per(e.Offered - s.Offered), Confirmed: per(e.Confirmed - e.Repeated - s.Confirmed + s.Repeated), Delivered: per(e.Delivered - s.Delivered),
-		Acked: per(e.Acked - s.Acked), Applied: per(r.doneBetween(&start, &end)), Parked: per(e.Parked - s.Parked),
+		Acked: per(e.Acked - s.Acked), Applied: per(doneBetween(&start, &end, r.History)), Parked: per(e.Parked - s.Parked),
 	}
 
 	if r.History != nil && r.Profile.Unchecked() {
@@ -141,11 +142,11 @@ func (r *run) rates() result.Rates {
 
 // doneBetween returns the number of messages that were applied between two readings. If effects are
 // not checked, it counts the messages that the service settled instead.
-func (r *run) doneBetween(start, end *reading) int64 {
-	if r.History == nil {
+func doneBetween(start, end *reading, history *lifecycle.History) int64 {
+	if history == nil {
 		return end.counts.Applied - start.counts.Applied
 	}
-	_, done := r.History.Count(start.at, end.at)
+	_, done := history.Count(start.at, end.at)
 	return done
 }
 
@@ -168,7 +169,7 @@ func (r *run) inbox() result.Inbox {
 	}
 
 	per := perSecond(end.at - start.at)
-	applied := r.doneBetween(&start, &end)
+	applied := doneBetween(&start, &end, r.History)
 	claims := applied + end.counts.Refused - start.counts.Refused + end.counts.Handled[event.Ignored] - start.counts.Handled[event.Ignored]
 	out.AppliedPerSecond, out.ClaimsPerSecond = per(applied), per(claims)
 
@@ -207,7 +208,7 @@ func (r *run) save(ctx context.Context, res *result.Result) error {
 	if filesErr := r.monitor.FilesErr(); filesErr != nil {
 		err = errors.Join(err, fmt.Errorf("the series and latency logs were %w completely in %s: %w", ErrUnsaved, r.opts.Dir, filesErr))
 	}
-	res.Files = r.files()
+	res.Files = filesIn(r.opts.Dir)
 	return err
 }
 
@@ -238,7 +239,7 @@ func (r *run) saveResult(res *result.Result) error {
 		return err
 	}
 
-	r.redactFindings(res)
+	redactFindings(res, r.secrets)
 	if err := result.Write(r.dir, res); err != nil {
 		return err
 	}

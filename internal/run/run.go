@@ -78,7 +78,7 @@ func Run(ctx context.Context, o Options) (*result.Result, error) {
 
 // takeSteps runs the steps from the preflight to the cleanup of the servers.
 func (r *run) takeSteps(ctx context.Context) (*result.Result, error) {
-	if text := r.maskedSecretsWarning().Message(); text != "" { // the service may fail before there is a result
+	if text := maskedSecretsWarning(r.Profile.MaskedKeys()).Message(); text != "" { // the service may fail before there is a result
 		r.Logf("warning: %s", text)
 	}
 	if control := r.opts.Servers.Control; control != nil {

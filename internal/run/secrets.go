@@ -48,13 +48,13 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 }
 
 // redactFindings masks secrets in the findings and checks, which may quote errors of servers and programs.
-func (r *run) redactFindings(res *result.Result) {
+func redactFindings(res *result.Result, secrets *secret.Set) {
 	for i := range res.Findings {
-		res.Findings[i].Redact(r.secrets.Redact)
+		res.Findings[i].Redact(secrets.Redact)
 	}
 	for i := range res.Checks {
-		res.Checks[i].Evidence = r.secrets.Redact(res.Checks[i].Evidence)
-		res.Checks[i].Finding.Redact(r.secrets.Redact)
+		res.Checks[i].Evidence = secrets.Redact(res.Checks[i].Evidence)
+		res.Checks[i].Finding.Redact(secrets.Redact)
 	}
 }
 
@@ -82,10 +82,9 @@ func (r *run) copyServerLogs() {
 	}
 }
 
-// maskedSecretsWarning returns a warning if the profile was saved by a run with its secrets masked, and the
-// zero value otherwise.
-func (r *run) maskedSecretsWarning() result.Finding {
-	keys := r.Profile.MaskedKeys()
+// maskedSecretsWarning returns a warning about the keys that a run masked when it saved the profile, or the
+// zero value if there are none.
+func maskedSecretsWarning(keys []string) result.Finding {
 	if len(keys) == 0 {
 		return result.Finding{}
 	}

@@ -138,7 +138,7 @@ func reportAnswer(a *app, dir string, f *reportFlags) error {
 func writeAnswer(a *app, answer *report.Answer, dir string, f *reportFlags) error {
 	switch {
 	case f.format == "json":
-		return a.writeReport(answer.Stored, f.out)
+		return writeReport(a.stdout, answer.Stored, f.out)
 	case f.format == "html" && f.out == "":
 		return answer.HTML(a.stdout, ".")
 	case f.format == "markdown":
@@ -162,7 +162,7 @@ func printMarkdown(a *app, answer *report.Answer, out string) error {
 	if err := answer.Markdown(&text); err != nil {
 		return err
 	}
-	return a.writeReport(text.Bytes(), out)
+	return writeReport(a.stdout, text.Bytes(), out)
 }
 
 func unsupportedFormatError(format, dir string, answer *report.Answer) error {

@@ -29,14 +29,14 @@ type answerOutput struct {
 }
 
 // giveAnswer saves an answer, and prints it.
-func (a *app) giveAnswer(ctx context.Context, value any, out answerOutput) error {
+func giveAnswer(ctx context.Context, stdout io.Writer, value any, out answerOutput) error {
 	var page string
 	var saveErr error
 	if out.dir != "" {
 		page, saveErr = saveAnswer(ctx, out.dir, value)
 	}
 	if out.json {
-		return errors.Join(printJSON(a.stdout, value), saveErr)
+		return errors.Join(printJSON(stdout, value), saveErr)
 	}
 
 	d, err := documentOf(value, out.dir)
@@ -46,7 +46,7 @@ func (a *app) giveAnswer(ctx context.Context, value any, out answerOutput) error
 	d.Save = out.save
 	d.Sections = slices.Insert(d.Sections, 0, &document.Section{})
 	d.Sections[0].Add(out.private)
-	return errors.Join(printDocument(a.stdout, d, out.verbose, page), saveErr)
+	return errors.Join(printDocument(stdout, d, out.verbose, page), saveErr)
 }
 
 // bindRenderer returns a function that calls render with value.

@@ -49,7 +49,7 @@ func (f *serverFlags) resolveBroker(brokerFlag string, sets []string) string {
 // environment has addresses of several brokers: $SPILLWAY_URI, and per-broker variables such as
 // $SPILLWAY_JETSTREAM. An address of another broker is therefore ignored in the environment, but is
 // an error on the command line.
-func (a *app) addressesForBroker(f serverFlags, name string) (serverFlags, error) {
+func addressesForBroker(f serverFlags, name string, getenv func(string) string) (serverFlags, error) {
 	uriBroker := f.uriBroker()
 	if uriBroker == name || (uriBroker == "" && len(f.uris) > 0) { // the driver rejects an unknown scheme later
 		return f, nil
@@ -58,8 +58,8 @@ func (a *app) addressesForBroker(f serverFlags, name string) (serverFlags, error
 		return f, exit.InvalidUsagef("--uri is an address of %s, but the broker is %s; change one of them", uriBroker, name)
 	}
 	f.uris = nil
-	if variable := variablePrefix + strings.ToUpper(name); a.getenv(variable) != "" {
-		f.uris = splitList(a.getenv(variable))
+	if variable := variablePrefix + strings.ToUpper(name); getenv(variable) != "" {
+		f.uris = splitList(getenv(variable))
 		f.uriVariable = variable
 	}
 	return f, nil
@@ -91,10 +91,10 @@ func (a *app) loginByPrecedence(f *serverFlags) (username, password, credentials
 	return username, password, credentialsFile, nil
 }
 
-// managementOf returns the management API addresses for the broker. $SPILLWAY_MANAGEMENT belongs to
+// managementURLs returns the management API addresses for the broker. $SPILLWAY_MANAGEMENT belongs to
 // $SPILLWAY_URI, so it is ignored if --uri names a different host.
-func (a *app) managementOf(f *serverFlags) []string {
-	envHosts := hostsOf(splitList(a.getenv(variablePrefix + "URI")))
+func (f *serverFlags) managementURLs(getenv func(string) string) []string {
+	envHosts := hostsOf(splitList(getenv(variablePrefix + "URI")))
 	isEnvHost := func(host string) bool { return slices.Contains(envHosts, host) }
 	namesOtherHost := f.onCommandLine("uri") && len(envHosts) > 0 && !slices.ContainsFunc(hostsOf(f.uris), isEnvHost)
 	if f.sourceVariable("management") != "" && namesOtherHost {
@@ -145,7 +145,7 @@ func (a *app) brokerLogin(f *serverFlags) (username, password, credentialsFile s
 	if username, password, credentialsFile, err = a.loginByPrecedence(f); err != nil {
 		return "", "", "", err
 	}
-	if f.onCommandLine("uri") && a.loginIgnored(f, username, password) {
+	if f.onCommandLine("uri") && loginIgnored(f, username, password, a.getenv("SPILLWAY_PASSWORD")) {
 		a.warn("the login in --uri is used, not the one in the environment; to use that, remove the login from --uri")
 	}
 	return username, password, credentialsFile, nil
@@ -153,7 +153,7 @@ func (a *app) brokerLogin(f *serverFlags) (username, password, credentialsFile s
 
 // loginIgnored reports whether the environment has a login that is not used and differs from the
 // one in the URI. username and password are the results of loginByPrecedence.
-func (a *app) loginIgnored(f *serverFlags, username, password string) bool {
+func loginIgnored(f *serverFlags, username, password, envPassword string) bool {
 	inURI := userIn(f.uris)
 	if inURI == nil {
 		return false
@@ -162,7 +162,6 @@ func (a *app) loginIgnored(f *serverFlags, username, password string) bool {
 		return true
 	}
 	uriPassword, _ := inURI.Password()
-	envPassword := a.getenv("SPILLWAY_PASSWORD")
 	hasOtherPassword := envPassword != "" && envPassword != uriPassword
 	return password == "" && (f.sourceVariable("password-file") != "" || hasOtherPassword)
 }

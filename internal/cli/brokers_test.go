@@ -22,7 +22,7 @@ func TestLogin_isNotSentToAnotherBroker(t *testing.T) {
 	t.Parallel()
 	variables := map[string]string{"SPILLWAY_JETSTREAM": "nats://own:secret@127.0.0.1:4222", "SPILLWAY_PASSWORD": "of-rabbitmq"}
 	a := &app{getenv: func(name string) string { return variables[name] }}
-	f := must.Get(a.addressesForBroker(serverFlags{username: "of-rabbitmq"}, profile.BrokerJetStream))(t)
+	f := must.Get(addressesForBroker(serverFlags{username: "of-rabbitmq"}, profile.BrokerJetStream, a.getenv))(t)
 	external, err := a.externalServers(f, &profile.Profile{Broker: profile.BrokerJetStream})
 	if at := external.Broker; err != nil || len(at.URIs) != 1 || at.Username != "" || at.Password != "" {
 		t.Errorf("%v: a user %q with a password of %d bytes is told to NATS", err, at.Username, len(at.Password))
@@ -128,7 +128,7 @@ func TestSetFlag_overridesLabelVariable(t *testing.T) {
 func parseServerFlags(t *testing.T, variables map[string]string, args ...string) (*app, *serverFlags) {
 	t.Helper()
 	a, f := &app{getenv: func(name string) string { return variables[name] }}, &serverFlags{}
-	cmd := &cobra.Command{Use: "run", RunE: func(cmd *cobra.Command, _ []string) error { return a.applyEnvironment(cmd) }}
+	cmd := &cobra.Command{Use: "run", RunE: func(cmd *cobra.Command, _ []string) error { return applyEnvironment(cmd, a.getenv) }}
 	f.addFlags(cmd.Flags(), a.getenv)
 	cmd.Flags().String("broker", "", "")
 	cmd.Flags().StringArray("set", nil, "")
@@ -204,11 +204,11 @@ func TestAddressesForBroker_ignoresURIVariableOfAnotherBroker(t *testing.T) {
 	t.Parallel()
 	const rabbit = "amqp://h"
 	a, f := parseServerFlags(t, map[string]string{"SPILLWAY_URI": rabbit})
-	if got, err := a.addressesForBroker(*f, profile.BrokerJetStream); err != nil || len(got.uris) > 0 {
+	if got, err := addressesForBroker(*f, profile.BrokerJetStream, a.getenv); err != nil || len(got.uris) > 0 {
 		t.Errorf("%v, %v; want no address, so that the run starts a server", got.uris, err)
 	}
 	a, f = parseServerFlags(t, nil, "--uri", rabbit)
-	if _, err := a.addressesForBroker(*f, profile.BrokerJetStream); exit.Code(err) != result.ExitUsage {
+	if _, err := addressesForBroker(*f, profile.BrokerJetStream, a.getenv); exit.Code(err) != result.ExitUsage {
 		t.Errorf("the same typed: %v", err)
 	}
 }

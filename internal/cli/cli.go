@@ -158,11 +158,11 @@ func (a *app) configureCommand(cmd *cobra.Command) {
 		return
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := a.applyEnvironment(cmd); err != nil {
+		if err := applyEnvironment(cmd, a.getenv); err != nil {
 			return err
 		}
 		defer a.machineLock.Release()
-		defer a.accountForWallTime(cmd)()
+		defer accountForWallTime(cmd, a.stderr)()
 		err := run(cmd, args)
 		a.reuse.Finish(exit.Code(err))
 		return mentionVariables(cmd, err)
@@ -170,13 +170,13 @@ func (a *app) configureCommand(cmd *cobra.Command) {
 }
 
 // accountForWallTime starts the account of a command, and returns the function that prints it with --verbose.
-func (a *app) accountForWallTime(cmd *cobra.Command) (printAccount func()) {
+func accountForWallTime(cmd *cobra.Command, stderr io.Writer) (printAccount func()) {
 	ctx, account := walltime.NewContext(cmd.Context())
 	cmd.SetContext(ctx)
 	return func() {
 		verbose, _ := cmd.Flags().GetBool("verbose") // false for a command without that flag
 		if summary := account.Summary(); verbose && summary != "" {
-			fmt.Fprintln(a.stderr, summary)
+			fmt.Fprintln(stderr, summary)
 		}
 	}
 }

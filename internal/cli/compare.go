@@ -147,7 +147,7 @@ func printComparisons(ctx context.Context, a *app, comparisons []*compare.Compar
 		a.reuse.Count(slices.Concat(c.AllA, c.AllB)...)
 	}
 	answer.Reused = a.reuse.Reused()
-	return a.giveAnswer(ctx, answer, answerOutput{dir: f.out, json: f.json, verbose: true})
+	return giveAnswer(ctx, a.stdout, answer, answerOutput{dir: f.out, json: f.json, verbose: true})
 }
 
 // compareExit attaches the exit code to the error of a comparison. A broken guarantee takes

@@ -61,7 +61,7 @@ func checkParallel(ctx context.Context, a *app, n int, f serverFlags, export *ex
 	if n == 1 {
 		return nil
 	}
-	f, err := a.addressesForBroker(f, p.Broker)
+	f, err := addressesForBroker(f, p.Broker, a.getenv)
 	if err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func toVariableName(flag string) string {
 // Hidden flags are internal and have no variable. A process with a hidden flag was started by
 // another spillway process, which passes every setting as a flag, so it ignores the variables that
 // it inherited.
-func (a *app) applyEnvironment(cmd *cobra.Command) error {
+func applyEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 	var problems []error
 	flags := cmd.Flags()
 	internal := false
@@ -79,7 +79,7 @@ func (a *app) applyEnvironment(cmd *cobra.Command) error {
 			return
 		}
 		variable := variableOf(f)
-		text := a.getenv(variable)
+		text := getenv(variable)
 		if text == "" {
 			return
 		}

@@ -122,7 +122,7 @@ func TestEnvironment_ignoredWithInternalFlags(t *testing.T) {
 	set := map[string]bool{}
 	command := func(args ...string) {
 		a := &app{getenv: func(string) string { return "true" }}
-		cmd := &cobra.Command{Use: "up", RunE: func(cmd *cobra.Command, _ []string) error { return a.applyEnvironment(cmd) }}
+		cmd := &cobra.Command{Use: "up", RunE: func(cmd *cobra.Command, _ []string) error { return applyEnvironment(cmd, a.getenv) }}
 		cmd.Flags().Bool("detach", false, "")
 		cmd.Flags().Bool("supervisor", false, "")
 		must.Do(t, cmd.Flags().MarkHidden("supervisor"))
@@ -248,7 +248,7 @@ func TestEnvironment_perCommandVariables(t *testing.T) {
 		command, name, _ := strings.Cut(flag, " ")
 		cmd, _, err := a.newRoot().Find([]string{command})
 		must.Do(t, err)
-		if err := a.applyEnvironment(cmd); err != nil {
+		if err := applyEnvironment(cmd, a.getenv); err != nil {
 			t.Errorf("%s: %v", flag, err)
 		}
 		if got := cmd.Flags().Lookup(name).Value.String(); got != want {

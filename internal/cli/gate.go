@@ -222,7 +222,7 @@ func printGate(ctx context.Context, a *app, r *gate.Report, next series.Next, f 
 
 	examples := document.Note{Importance: document.Important, Label: "Example", Texts: r.ChangedRows()}
 	err := errors.Join(
-		a.giveAnswer(ctx, answer, answerOutput{dir: f.pairs.out, json: f.pairs.json, verbose: f.verbose, private: examples}),
+		giveAnswer(ctx, a.stdout, answer, answerOutput{dir: f.pairs.out, json: f.pairs.json, verbose: f.verbose, private: examples}),
 		writeFile(f.markdown, markdownOf(ctx, answer, f.pairs.out)),
 		writeFile(f.junit, bindRenderer(report.GateJUnit, r)),
 		writeFile(f.bench, bindRenderer(report.GateBenchmarks, r)),

@@ -118,7 +118,7 @@ func (a *app) adaptToInstances(
 	if err != nil {
 		return nil, exit.Usage(fmt.Errorf("the profile cannot run on several instances: %w", err))
 	}
-	addresses, err := a.addressesForBroker(*servers, p.Broker)
+	addresses, err := addressesForBroker(*servers, p.Broker, a.getenv)
 	if err != nil {
 		return p, err
 	}

@@ -344,7 +344,7 @@ func simulationProgress(a *app, f *planFlags) io.Writer {
 func printPlan(ctx context.Context, a *app, f *planFlags, answer *plan.Plan, dir, save string) error {
 	filesErr := saveDeployment(ctx, answer, dir)
 	return cmp.Or(
-		a.giveAnswer(ctx, answer, answerOutput{dir: dir, json: f.json, verbose: f.verbose, save: save}),
+		giveAnswer(ctx, a.stdout, answer, answerOutput{dir: dir, json: f.json, verbose: f.verbose, save: save}),
 		filesErr,
 		writeFile(f.markdown, markdownOf(ctx, answer, dir)),
 		writeFile(f.junit, func(w io.Writer) error { return report.PlanJUnit(secret.From(ctx).Documents(w), answer) }),

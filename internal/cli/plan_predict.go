@@ -27,7 +27,7 @@ func runPrediction(ctx context.Context, a *app, f *planFlags) error {
 		out.dir = f.out
 	}
 	if !f.json {
-		return a.giveAnswer(ctx, prediction, out)
+		return giveAnswer(ctx, a.stdout, prediction, out)
 	}
 
 	if saves {

@@ -109,7 +109,7 @@ func mergedFlags(t *testing.T, file string, environment map[string]string, args 
 	cmd := &cobra.Command{Use: "plan"}
 	f.addFlags(cmd, a.getenv)
 	must.Do(t, cmd.ParseFlags(args))
-	must.Do(t, a.applyEnvironment(cmd))
+	must.Do(t, applyEnvironment(cmd, a.getenv))
 	must.Do(t, readSection(a, f))
 	return must.Get(f.selectScenarios())(t)[0]
 }

@@ -23,7 +23,7 @@ func profilesOf(t *testing.T, environment map[string]string, line string) (ps []
 	cmd, args, err := a.newRoot().Find(strings.Fields(strings.ReplaceAll(line, "'", "")))
 	must.Do(t, err)
 	must.Do(t, cmd.ParseFlags(args))
-	must.Do(t, a.applyEnvironment(cmd))
+	must.Do(t, applyEnvironment(cmd, a.getenv))
 	arg := cmd.Flags().Arg(0)
 	sets := must.Get(cmd.Flags().GetStringArray("set"))(t)
 	slos := must.Get(cmd.Flags().GetStringArray("slo"))(t)

@@ -141,13 +141,13 @@ func runReport(a *app, args []string, f *reportFlags) error {
 	if err != nil { // no partial output
 		return err
 	}
-	return a.writeReport(text, f.out)
+	return writeReport(a.stdout, text, f.out)
 }
 
 // writeReport writes to the file of --out, or to standard output if that is "".
-func (a *app) writeReport(text []byte, out string) error {
+func writeReport(stdout io.Writer, text []byte, out string) error {
 	if out == "" {
-		_, err := a.stdout.Write(text)
+		_, err := stdout.Write(text)
 		return err
 	}
 	return writeFile(out, wholefile.Bytes(text))

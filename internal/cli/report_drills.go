@@ -39,7 +39,7 @@ func reportDrills(a *app, path string, f *reportFlags) error {
 	if err := writeDrills(&text, answer, dir, f); err != nil {
 		return reportError(err)
 	}
-	return a.writeReport(text.Bytes(), f.out)
+	return writeReport(a.stdout, text.Bytes(), f.out)
 }
 
 // drillsError explains why report.ReadDrills has failed.

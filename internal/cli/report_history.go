@@ -38,13 +38,13 @@ func reportHistory(a *app, path string, f *reportFlags) error {
 	case "text":
 		return a.printWithPage(d, d, filepath.Dir(path), strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))+".html", f.out)
 	case "markdown":
-		return a.writeReport([]byte(document.Markdown(d)), f.out)
+		return writeReport(a.stdout, []byte(document.Markdown(d)), f.out)
 	case "html":
 		var page bytes.Buffer
 		if err := document.HTML(&page, d); err != nil {
 			return err
 		}
-		return a.writeReport(page.Bytes(), f.out)
+		return writeReport(a.stdout, page.Bytes(), f.out)
 	default:
 		return exit.InvalidUsagef("the history of a gate has no --format %s; use text, html or markdown", f.format)
 	}

@@ -53,7 +53,7 @@ func reportIndex(a *app, dir string, f *reportFlags) error {
 	if err != nil {
 		return err
 	}
-	return a.writeReport(out.Bytes(), f.out)
+	return writeReport(a.stdout, out.Bytes(), f.out)
 }
 
 // printWithPage prints a document, and writes a page to out, or else to the file name in dir.

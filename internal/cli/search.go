@@ -201,5 +201,5 @@ func printSearch(ctx context.Context, a *app, s *search.Series, next []series.Ne
 	} else if !f.json && !s.TooBusy() && s.BrokenDir == "" { // there is nothing to continue
 		next = nil
 	}
-	return a.giveAnswer(ctx, searchdoc.Answer(s, next), out)
+	return giveAnswer(ctx, a.stdout, searchdoc.Answer(s, next), out)
 }

@@ -21,7 +21,7 @@ func TestCommandLine_quotesAndMasks(t *testing.T) {
 		"--slo", "messages.parked<1", "--set", "description=it's $HOME", "--set", "workers.count=2", "--rates", "20,30.5", "--busy-machine",
 		"--uri", "amqp://app:correct-horse@broker.test/", "--set", "service.env={DB_PASSWORD: battery-staple, API_TOKEN: hunter}", "-o", "out", "--json", "--label", "a=b",
 	}))
-	must.Do(t, a.applyEnvironment(cmd))
+	must.Do(t, applyEnvironment(cmd, a.getenv))
 	p := &profile.Profile{}
 	p.Service.Env = map[string]string{"DB_PASSWORD": "battery-staple"}
 	got := captureCommandLine("my profile.yaml", cmd.Flags(), p).withSets("workers.count=4").formatAs("search")

@@ -59,7 +59,7 @@ func (f *seriesFlags) addMaxRateFlag(cmd *cobra.Command, onRemoteHost string) {
 
 // ceiling returns the limit on the load of the profiles' runs. An invalid address, or a host that is not allowed, is refused later.
 func (a *app) ceiling(f *seriesFlags, profiles ...*profile.Profile) experiment.Ceiling {
-	servers, _ := a.addressesForBroker(f.servers, profiles[0].Broker)
+	servers, _ := addressesForBroker(f.servers, profiles[0].Broker, a.getenv)
 	databases, _ := postgres.Hosts(servers.postgres)
 	addresses := fmt.Sprint(servers.uris, databases)
 	for _, p := range profiles {

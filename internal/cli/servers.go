@@ -152,7 +152,7 @@ func (f *serverFlags) explicitFlags() string {
 
 // serverSpec returns what the flags and the environment say about the servers of a profile.
 func (a *app) serverSpec(f serverFlags, p *profile.Profile) (*serverset.Spec, error) {
-	f, err := a.addressesForBroker(f, p.Broker)
+	f, err := addressesForBroker(f, p.Broker, a.getenv)
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +183,7 @@ func (a *app) externalServers(f serverFlags, p *profile.Profile) (run.Servers, e
 		Broker: p.Broker, URIs: f.uris, Username: username, Password: password, Credentials: credentialsFile, TLS: f.tls, AllowHosts: f.allowHosts,
 	}
 	if p.Topology.Management != topology.ManagementNone {
-		s.Broker.Management = a.managementOf(&f)
+		s.Broker.Management = f.managementURLs(a.getenv)
 		s.Broker = s.Broker.WithManagement()
 	}
 	return s, nil

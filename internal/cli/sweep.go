@@ -232,7 +232,7 @@ func printSweep(ctx context.Context, a *app, r *sweep.Report, dir string, typed 
 	if decision, cell := r.Decision(); decision == sweep.Recommended {
 		out.save = typed.formatAsSave(r.Settings(cell))
 	}
-	return errors.Join(a.giveAnswer(ctx, r.Stored(), out), writeErr)
+	return errors.Join(giveAnswer(ctx, a.stdout, r.Stored(), out), writeErr)
 }
 
 func sweepExit(r *sweep.Report) error {

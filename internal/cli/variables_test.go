@@ -32,7 +32,7 @@ func TestEnvironment_commandVariableReplacesSharedOne(t *testing.T) {
 		cmd, _, err := a.newRoot().Find([]string{tt.command})
 		must.Do(t, err)
 
-		must.Do(t, a.applyEnvironment(cmd))
+		must.Do(t, applyEnvironment(cmd, a.getenv))
 		if got := cmd.Flags().Lookup(tt.flag).Value.String(); got != tt.want {
 			t.Errorf("with %s, %s --%s = %q, want %q", tt.variable, tt.command, tt.flag, got, tt.want)
 		}

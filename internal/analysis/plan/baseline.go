@@ -35,15 +35,16 @@ func (p *Plan) Current() *RetryRow {
 	return &p.Baseline().RetryRow
 }
 
-// Moments returns the timeline of the plan, which may be empty.
-func (p *Plan) Moments() []Moment {
+// SimulatedScenario returns the scenario of the built-in workers, or as much of one as a fleet has. It is empty for any
+// other plan.
+func (p *Plan) SimulatedScenario() Scenario {
 	switch {
 	case p.IsForFleet():
-		return p.Fleet.Timeline
+		return Scenario{Name: p.Fleet.Name, Traffic: p.Fleet.Traffic, OutageFromSeconds: p.Fleet.OutageFromSeconds, Timeline: p.Fleet.Timeline}
 	case p.IsForWorkers():
-		return p.Scenario.Timeline
+		return *p.Scenario
 	default:
-		return nil
+		return Scenario{}
 	}
 }
 

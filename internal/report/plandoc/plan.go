@@ -18,7 +18,7 @@ func Plan(p *plan.Plan, folder document.Folder) *document.Document {
 		return scenariosDocument(p, folder)
 	}
 
-	d := &document.Document{Verdict: p.Verdict(), Tone: toneOf(p), Headline: Headline(p), Question: Question(p), Subject: profileName(p), Next: p.Next}
+	d := &document.Document{Verdict: p.Verdict(), Tone: toneOf(p), Headline: Headline(p), Question: Question(p), Subject: p.SimulatedScenario().Name, Next: p.Next}
 
 	opening := d.Section("")
 	opening.Add(mainFigures(p)...)
@@ -42,17 +42,6 @@ func Plan(p *plan.Plan, folder document.Folder) *document.Document {
 
 func toneOf(p *plan.Plan) document.Tone {
 	return words.ToneOf(result.ThresholdOutcome{OK: p.Met, Undecided: p.Undecided != ""})
-}
-
-func profileName(p *plan.Plan) string {
-	switch {
-	case p.IsForFleet():
-		return p.Fleet.Name
-	case p.IsForWorkers():
-		return p.Scenario.Name
-	default:
-		return ""
-	}
 }
 
 // maxReasons is the number of reasons for a verdict that no screen leaves out.

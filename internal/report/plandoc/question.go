@@ -58,10 +58,8 @@ func loadText(p *plan.Plan) string {
 	}
 
 	switch {
-	case p.IsForFleet():
-		return p.Fleet.Traffic
-	case p.HasVaryingTraffic():
-		return p.Scenario.Traffic
+	case p.IsForFleet(), p.HasVaryingTraffic():
+		return p.SimulatedScenario().Traffic
 	case asked.Backlog > 0 && asked.RatePerSecond == 0:
 		return fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(asked.Backlog))
 	case asked.Backlog > 0:

@@ -17,7 +17,7 @@ import (
 // This file has the document of a check, and of a plan for several scenarios.
 
 func scenariosDocument(p *plan.Plan, folder document.Folder) *document.Document {
-	d := &document.Document{Verdict: p.Verdict(), Tone: toneOf(p), Headline: Headline(p), Subject: profileName(p), Next: p.Next}
+	d := &document.Document{Verdict: p.Verdict(), Tone: toneOf(p), Headline: Headline(p), Subject: p.SimulatedScenario().Name, Next: p.Next}
 
 	opening := d.Section("")
 	opening.Add(scenariosTable(p))

@@ -33,7 +33,7 @@ func timeline(p *plan.Plan) document.Timeline {
 }
 
 func timelineNamed(p *plan.Plan, name string) document.Timeline {
-	moments := p.Moments()
+	moments := p.SimulatedScenario().Timeline
 	if len(moments) < 2 {
 		return document.Timeline{}
 	}
@@ -46,7 +46,7 @@ func timelineNamed(p *plan.Plan, name string) document.Timeline {
 
 	t := timelineOf(moments, panels)
 	start := moments[0].Seconds
-	if from := outageStart(p); from != nil {
+	if from := p.SimulatedScenario().OutageFromSeconds; from != nil {
 		t.Shade = document.Shade{Name: "the outage", From: *from - start, To: *from - start + p.Asked.OutageSeconds}
 	}
 
@@ -78,13 +78,6 @@ func timelineOf(moments []plan.Moment, panels []document.Panel) document.Timelin
 	}
 }
 
-func outageStart(p *plan.Plan) *float64 {
-	if p.IsForFleet() {
-		return p.Fleet.OutageFromSeconds
-	}
-	return p.Scenario.OutageFromSeconds
-}
-
 func plannedCourse(name string, moments []plan.Moment) course {
 	c := course{name: name, colour: document.Teal}
 	for _, m := range moments {
@@ -94,7 +87,7 @@ func plannedCourse(name string, moments []plan.Moment) course {
 }
 
 func coursesOf(p *plan.Plan, name string) []course {
-	moments := p.Moments()
+	moments := p.SimulatedScenario().Timeline
 	courses := []course{plannedCourse(name, moments)}
 	if moments[0].Scaled != nil {
 		scaled := course{name: "with the autoscaler", colour: document.Purple}

@@ -81,6 +81,14 @@ type textSize int
 func (s *textSize) Text(key, value string)          { *s += textSize(len(key) + len(value)) }
 func (s *textSize) Integer(key string, value int64) { s.Text(key, strconv.FormatInt(value, 10)) }
 
+// Unquoted returns the text of a header value, which a driver Go-quotes if its broker would alter it.
+func Unquoted(value string) string {
+	if text, err := strconv.Unquote(value); err == nil && strings.HasPrefix(value, `"`) {
+		return text
+	}
+	return value
+}
+
 // FindID returns the id of a stored message on a broker that has headers but no properties. place
 // is where a user's messages carry their id; nil means spillway's own message format. The fallback is
 // HeaderMessageID, which a copy still has if its body was made invalid.

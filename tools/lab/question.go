@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/search"
+	"spillway/internal/result"
 	"spillway/internal/sys/fspath"
 	"spillway/tools/lab/runs"
 )
@@ -109,19 +110,12 @@ func (q *question) parseAnswer(output []byte) (a answer, err error) {
 		if err := json.Unmarshal(output, &found); err != nil {
 			return a, fmt.Errorf("%w in\n%s", err, output)
 		}
-		return answer{found.Sustained, valueOf(found.Missed), len(found.Probes)}, nil
+		return answer{found.Sustained, result.OrZero(found.Missed), len(found.Probes)}, nil
 	}
 	var found search.OutageReport
 	if err := json.Unmarshal(output, &found); err != nil || len(found.Loads) != 1 {
 		return a, fmt.Errorf("%d loads, %w in\n%s", len(found.Loads), err, output)
 	}
 	load := found.Loads[0]
-	return answer{load.Survived, valueOf(load.Missed), len(load.Probes)}, nil
-}
-
-func valueOf(x *float64) float64 {
-	if x == nil {
-		return 0
-	}
-	return *x
+	return answer{load.Survived, result.OrZero(load.Missed), len(load.Probes)}, nil
 }

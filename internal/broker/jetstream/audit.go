@@ -153,7 +153,7 @@ func (a *audit) add(m *nats.Msg, seq uint64) {
 	}
 	var parser envelope.HeaderReader
 	for key, values := range m.Header {
-		parser.Parse(key, unquoted(values[0]))
+		parser.Parse(key, broker.Unquoted(values[0]))
 	}
 	h := parser.Headers()
 	if h.Run != a.run {
@@ -166,5 +166,5 @@ func (a *audit) add(m *nats.Msg, seq uint64) {
 // storedID returns a copy of a message's id. The client's header values are substrings of the whole header
 // block (nats.DecodeHeadersMsg), so each original would keep hundreds of bytes alive until the audit ends.
 func storedID(place *envelope.IDPlace, header nats.Header, body []byte) string {
-	return strings.Clone(broker.FindID(place, func(name string) string { return unquoted(header.Get(name)) }, body))
+	return strings.Clone(broker.FindID(place, func(name string) string { return broker.Unquoted(header.Get(name)) }, body))
 }

@@ -78,13 +78,6 @@ func quoted(text string) string {
 	return strconv.Quote(text)
 }
 
-func unquoted(value string) string {
-	if text, err := strconv.Unquote(value); err == nil && strings.HasPrefix(value, `"`) {
-		return text
-	}
-	return value
-}
-
 // deliveryOf converts a message to a delivery. deliveryCount includes this delivery.
 func deliveryOf(q *queue, m *nats.Msg, deliveryCount int, receivedAt time.Time) *broker.Delivery {
 	d := broker.NewDelivery()
@@ -93,7 +86,7 @@ func deliveryOf(q *queue, m *nats.Msg, deliveryCount int, receivedAt time.Time) 
 	var headers broker.HeaderReader
 	for key, values := range m.Header {
 		if !strings.HasPrefix(key, serverHeaderPrefix) {
-			headers.Read(d, key, unquoted(values[0]))
+			headers.Read(d, key, broker.Unquoted(values[0]))
 		}
 	}
 	headers.Finish(d)

@@ -24,7 +24,7 @@ func FuzzQuoted(f *testing.F) {
 		if strings.ContainsAny(value, "\r\n") || strings.TrimSpace(value) != value {
 			t.Errorf("%q is written as %q, which the client library changes", text, value)
 		}
-		if got := unquoted(value); got != text {
+		if got := broker.Unquoted(value); got != text {
 			t.Errorf("%q came back as %q", text, got)
 		}
 	})

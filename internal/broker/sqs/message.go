@@ -75,19 +75,12 @@ func isValidText(text string) bool {
 }
 
 // quoted returns text unchanged if it survives JSON and an SQS attribute, and otherwise Go-quoted.
-// unquoted reverses it.
+// broker.Unquoted reverses it.
 func quoted(text string) string {
 	if utf8.ValidString(text) && !strings.HasPrefix(text, `"`) && !strings.ContainsAny(text, "\ufffe\uffff") {
 		return text // JSON escapes control characters
 	}
 	return strconv.QuoteToASCII(text)
-}
-
-func unquoted(value string) string {
-	if text, err := strconv.Unquote(value); err == nil && strings.HasPrefix(value, `"`) {
-		return text
-	}
-	return value
 }
 
 // encode returns body and headers in wire format. A body that is not valid SQS text is encoded as
@@ -157,7 +150,7 @@ func deliveryOf(m *types.Message, receiveCount int, receivedAt time.Time) *broke
 	*d = broker.Delivery{Redelivered: receiveCount > 1, DeliveryCount: receiveCount - 1, Body: []byte(aws.ToString(m.Body)), Native: m, ReceivedAt: receivedAt}
 	var parser broker.HeaderReader
 	for key, value := range headersIn(m) {
-		text := unquoted(value)
+		text := broker.Unquoted(value)
 		switch key {
 		case headerExchange:
 			d.Exchange = text
@@ -168,7 +161,7 @@ func deliveryOf(m *types.Message, receiveCount int, receivedAt time.Time) *broke
 				d.Body = body
 			}
 		default:
-			parser.Read(d, unquoted(key), text)
+			parser.Read(d, broker.Unquoted(key), text)
 		}
 	}
 	parser.Finish(d)

@@ -124,13 +124,13 @@ func (r *reader) stored(m *types.Message) admin.Stored {
 	wireHeaders := headersIn(m)
 	var parser envelope.HeaderReader
 	for key, value := range wireHeaders {
-		parser.Parse(key, unquoted(value))
+		parser.Parse(key, broker.Unquoted(value))
 	}
 	h := parser.Headers()
 	if h.Run != r.run {
 		r.run = h.Run
 	}
-	return admin.Stored{Seq: h.Seq, Run: r.run, MessageID: unquoted(wireHeaders[broker.HeaderMessageID])}
+	return admin.Stored{Seq: h.Seq, Run: r.run, MessageID: broker.Unquoted(wireHeaders[broker.HeaderMessageID])}
 }
 
 // release makes all held messages visible again.

@@ -33,6 +33,8 @@ var (
 	address = regexp.MustCompile(`([\w+.:-]+://)(?:((?:` + template + `|[^\s/?#"'])*)(@))?((?:` + template + `|[\w.:\[\]-])*[/?#;,]?)((?:` + template + `|[^\s"'\\])*)`)
 	// assignment captures NAME= with what precedes it, and the value as a shell would delimit it.
 	assignment = regexp.MustCompile(`((?:^|[\s"'=;\[])[A-Z_][A-Z0-9_]*=)("[^"]*"|'[^']*'|(?:` + template + `|\S)+)`)
+	// shortOption captures an option whose letter often stands for a password, a key, a token or a login, and its value.
+	shortOption = regexp.MustCompile(`((?:^|\s)(?:-[akpPtuw] +|-p))("[^"]*"|'[^']*'|[^\s-](?:` + template + `|\S)*)`)
 	// soleAssignment is the same for an argument that no shell splits, as after env or docker run -e.
 	soleAssignment = regexp.MustCompile(`(?s)^((?:--env=|-e)?[A-Za-z_]\w*=)(.+)`)
 )
@@ -65,7 +67,7 @@ func conceal(role Role, name, text string, hide hider) string {
 	case Variable:
 		return hide.variable(text)
 	case Argument:
-		text = hide.assignments(name, text)
+		text = hide.options(name, hide.assignments(name, text))
 	default:
 	}
 
@@ -86,6 +88,17 @@ func (hide hider) assignments(flag, argument string) string {
 	}
 	return pattern.ReplaceAllStringFunc(argument, func(match string) string {
 		parts := pattern.FindStringSubmatch(match)
+		return parts[1] + hide.variable(parts[2])
+	})
+}
+
+// options masks the values of shortOption in an argument that follows flag.
+func (hide hider) options(flag, argument string) string {
+	if isValue := len(flag) == 2 && shortOption.MatchString(flag+" x"); isValue && !HasTag(argument) {
+		return hide.variable(argument)
+	}
+	return shortOption.ReplaceAllStringFunc(argument, func(match string) string {
+		parts := shortOption.FindStringSubmatch(match)
 		return parts[1] + hide.variable(parts[2])
 	})
 }

@@ -32,10 +32,13 @@ func TestConceal(t *testing.T) {
 			`http://h:{{port}}/Zq81/{{env "A"}}`: `http://h:{{port}}/xxxxx{{env "A"}}`,
 		},
 		Argument: {
-			"PAT=two Zq81":                "PAT=xxxxx",
-			"--env=PAT=Zq81":              "--env=PAT=xxxxx",
-			`cd a && A=1 B="Zq 81" ./run`: "cd a && A=1 B=xxxxx ./run",
-			"--hook=http://host/Zq81":     "--hook=http://host/xxxxx",
+			"PAT=two Zq81":                   "PAT=xxxxx",
+			"-pZq81":                         "-pxxxxx",
+			"mysql -u app -p 'Zq 81' <a.sql": "mysql -u app -p xxxxx <a.sql",
+			"curl -u app:Zq81 host":          "curl -u xxxxx host",
+			"--env=PAT=Zq81":                 "--env=PAT=xxxxx",
+			`cd a && A=1 B="Zq 81" ./run`:    "cd a && A=1 B=xxxxx ./run",
+			"--hook=http://host/Zq81":        "--hook=http://host/xxxxx",
 		},
 		Text: {"see http://host/a?key=Zq81 first": "see http://host/xxxxx first"},
 	} {
@@ -55,13 +58,22 @@ func TestConceal_keepsHarmlessValues(t *testing.T) {
 			"./data/Run81.db", "/opt/python3.15/{{instance}}", "{{amqp}}", "910{{instance}}", "{{postgres}}?sslmode=disable", "{{dependency}}/v1/charges",
 			"http://db81.internal:80/", "amqp://{{amqp_user}}:{{amqp_password}}@{{amqp_host}}:{{amqp_port}}/{{vhost}}",
 		},
-		Argument: {"python3", "-Xmx512m", "PREFETCH=16", "--name=Run81"},
+		Argument: {"python3", "-Xmx512m", "PREFETCH=16", "--name=Run81", "-port=8080", "mkdir -p build/bin && docker run -p 127.0.0.1:{{port}}:80 -t app:v1.2 -w /srv/App81"},
 		Text:     {"Run81", "A=Run81", "http://127.0.0.1:{{port}}/v1/orders/{{id}}?mode=fast"},
 	} {
 		for _, text := range texts {
 			if got := Conceal(role, "", text); got != text {
 				t.Errorf("%s became %s", text, got)
 			}
+		}
+	}
+}
+
+func TestConceal_masksTheValueOfAShortOption(t *testing.T) {
+	t.Parallel()
+	for flag, want := range map[string]string{"-p": "xxxxx", "-a": "xxxxx", "-m": "Zq81", "-prefix": "Zq81"} {
+		if got := Untagged(Conceal(Argument, flag, "Zq81")); got != want {
+			t.Errorf("after %s: got %s, want %s", flag, got, want)
 		}
 	}
 }

@@ -65,9 +65,10 @@ func TestGateBase_sidesShareOnlyTheLoad(t *testing.T) {
 	}
 	for side, version := range map[string]string{"a": "old", "b": "new"} {
 		read := func(name string) string {
-			return string(must.Get(os.ReadFile(filepath.Join(c.dir, "out", side, "01", name)))(t))
+			found := must.Get(filepath.Glob(filepath.Join(c.dir, "out", side, "01", name)))(t)
+			return string(must.Get(os.ReadFile(strings.Join(found, " ")))(t))
 		}
-		if !strings.Contains(read("service-1.log"), "built from "+version) || strings.Contains(read("schema.sql"), "TABLE added") != (side == "b") ||
+		if !strings.Contains(read("service-1.log"), "built from "+version) || strings.Contains(read("private/schema-*.sql"), "TABLE added") != (side == "b") ||
 			!strings.Contains(read("profile.yaml"), " rate: 120\n") || read("order.json") == "{}" {
 			t.Errorf("side %s ran\n%s\n%s", side, read("service-1.log"), read("profile.yaml"))
 		}

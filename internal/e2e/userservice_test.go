@@ -3,13 +3,13 @@
 package e2e
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"spillway/internal/observe/trace/tracetest"
 	"spillway/internal/result/describe"
+	"spillway/internal/testutil/must"
 )
 
 // The database outage outlasts the first retry queue's delay. SPILLWAY_PASSWORD is set for another
@@ -54,9 +54,9 @@ func TestService_accountsForEveryMessage(t *testing.T) {
 	if consumed == 0 || parked != m.Parked {
 		t.Errorf("there are traces of %d applied messages, and of %d of the %d parked ones", consumed, parked, m.Parked)
 	}
-	for _, name := range []string{"service-1.log", "order.json", "definitions.json", "schema.sql"} {
-		if _, err := os.Stat(filepath.Join(r.dir, name)); err != nil {
-			t.Error(err)
+	for _, name := range []string{"service-1.log", "order.json", "definitions.json", "private/schema-*.sql"} {
+		if found := must.Get(filepath.Glob(filepath.Join(r.dir, name)))(t); len(found) != 1 {
+			t.Errorf("%s matches %q", name, found)
 		}
 	}
 }

@@ -158,7 +158,21 @@ func (fs Files) read(name, dir string, readFile func(path string) (File, error))
 	}
 	file, err := readFile(path)
 	fs[name] = file
+	fs.preferOriginalScripts()
 	return err
+}
+
+// preferOriginalScripts replaces each masked copy of SQL whose original has been read under another name, as in a gate
+// with a baseline. The service may need its passwords.
+func (fs Files) preferOriginalScripts() {
+	for name, kept := range fs {
+		for _, other := range fs {
+			if kept.script != nil && kept.isReducedCopy && !other.isReducedCopy && other.script != nil && other.SHA256 == kept.SHA256 {
+				kept.script = other.script
+				fs[name] = kept
+			}
+		}
+	}
 }
 
 // readArrivals reads a table of arrivals, unless that would exceed maxArrivals.

@@ -23,8 +23,8 @@ var errChanged = errors.New("has changed since it was read")
 
 // Keep copies a profile's files into dir, and returns a profile that refers to the copies; the
 // caller writes that profile to dir too. A file inside the profile's directory keeps its name. Any
-// other name would point outside dir, so the copy gets a new one. So do captured messages and
-// seeds, which go to upload.DirPrivate. Existing files are never overwritten. On error, p is returned unchanged.
+// other name would point outside dir, so the copy gets a new one. So do captured messages, seeds and
+// other SQL with rows or passwords, which go to upload.DirPrivate. Existing files are never overwritten. On error, p is returned unchanged.
 func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 	kept := renamable(p)
 	for _, f := range filesOf(kept) {
@@ -32,7 +32,8 @@ func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 		if !wasRead || file.SHA256 == "" {
 			continue
 		}
-		isPrivate := strings.HasPrefix(f.key, "setup.seed.") || (f.key == "message.body" && captured.IsFile(*f.name))
+		isCapture := f.key == "message.body" && captured.IsFile(*f.name)
+		isPrivate := isCapture || strings.HasPrefix(f.key, "setup.seed.") || file.hasRowsOrPasswords()
 		name, err := file.keep(dir, strings.TrimSuffix(*f.name, file.statement), p.Service.Queue, isPrivate)
 		if err != nil {
 			return p, fmt.Errorf("copy %s: %w", profile.Printable(*f.name), err)

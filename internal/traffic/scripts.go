@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 
 	"spillway/internal/postgres/migration"
 	"spillway/internal/profile"
@@ -73,6 +74,16 @@ func keptScript(script *migration.Script) map[string][]byte {
 		}
 	}
 	return files
+}
+
+var addsRows = regexp.MustCompile(`(?i)\b(?:insert\s+into|from\s+stdin)\b`)
+
+// hasRowsOrPasswords reports whether the file is SQL with more than a schema. Its copy has the passwords masked,
+// but a weak one could be guessed from that copy and the checksum of the original.
+func (f *File) hasRowsOrPasswords() bool {
+	return f.script != nil && (f.isReducedCopy || slices.ContainsFunc(f.script.Files, func(sql migration.File) bool {
+		return addsRows.Match(sql.Data) || migration.MaskPasswords(sql.Data) != nil
+	}))
 }
 
 // Script returns the parsed script of an entry of setup.sql or setup.seed.

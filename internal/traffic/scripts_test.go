@@ -49,7 +49,8 @@ func TestKeep_scripts(t *testing.T) {
 	const role = "CREATE ROLE app PASSWORD 'hunter2';"
 	home := serviceFiles(t, map[string]string{"roles.sql": role, "db/V1__a.sql": role, "db/more/V2__b.sql": "b;", "db/.env": "hunter2"})
 	for name, want := range map[string]string{
-		"roles.sql": "roles.sql", filepath.Join(home, "roles.sql"): "roles-*.sql", "db": "migrations-*", filepath.Join(home, "db"): "migrations-*", ".": "migrations-*",
+		"roles.sql": "private/roles-*.sql", filepath.Join(home, "roles.sql"): "private/roles-*.sql",
+		"db": "private/migrations-*", filepath.Join(home, "db"): "private/migrations-*", ".": "private/migrations-*",
 	} {
 		all, dir := Files{}, t.TempDir()
 		p := must.Get(readService(all, home, name))(t)
@@ -96,10 +97,10 @@ func TestReader_prefersOriginalToMaskedCopy(t *testing.T) {
 	t.Parallel()
 	home, baseline := serviceFiles(t, map[string]string{"a.sql": "CREATE ROLE app PASSWORD 'hunter2';"}), t.TempDir()
 	first, both := Files{}, Files{}
-	must.Get(first.Keep(baseline, must.Get(readService(first, home, "a.sql"))(t)))(t)
-	must.Get(readService(both, baseline, "a.sql"))(t)
+	kept := must.Get(first.Keep(baseline, must.Get(readService(first, home, "a.sql"))(t)))(t).Setup.SQL[0]
+	must.Get(readService(both, baseline, kept))(t)
 	must.Get(readService(both, home, "a.sql"))(t)
-	if got := string(both.Script("a.sql").Files[0].Data); !strings.Contains(got, "hunter2") {
+	if got := string(both.Script(kept).Files[0].Data); !strings.Contains(got, "hunter2") {
 		t.Errorf("runs would use %s", got)
 	}
 }
@@ -136,7 +137,7 @@ func TestKeep_putsCapturesAndSeedsApart(t *testing.T) {
 	dir := t.TempDir()
 	for range 2 {
 		kept := must.Get(all.Keep(dir, p))(t)
-		if got := []string{kept.Message.Body, kept.Setup.Seed[0], kept.Setup.SQL[0]}; !slices.Equal(got, []string{"private/captured-44136fa3.jsonl", "private/rows-17db4fd3.sql", "schema.sql"}) {
+		if got := []string{kept.Message.Body, kept.Setup.Seed[0], kept.Setup.SQL[0]}; !slices.Equal(got, []string{"private/captured-44136fa3.jsonl", "private/rows-17db4fd3.sql", "private/schema-487eae32.sql"}) {
 			t.Errorf("the copies are %q", got)
 		}
 	}
@@ -144,5 +145,20 @@ func TestKeep_putsCapturesAndSeedsApart(t *testing.T) {
 	earlier := serviceFiles(t, files) // as an earlier release has left it
 	if kept := must.Get(all.Keep(earlier, p))(t); kept.Message.Body != "captured.jsonl" || kept.Setup.Seed[0] != "rows.sql" {
 		t.Errorf("existing copies became %s and %s, so the directory cannot be resumed", kept.Message.Body, kept.Setup.Seed[0])
+	}
+}
+
+func TestKeep_putsSQLWithRowsOrPasswordsApart(t *testing.T) {
+	t.Parallel()
+	for sql, want := range map[string]string{
+		"CREATE TABLE t (email text);":                       ".",
+		"insert\ninto t VALUES ('ann@example.com');":         "private",
+		"COPY t (email) FROM stdin;\nann@example.com\n\\.\n": "private",
+		"CREATE ROLE app PASSWORD 'weak';":                   "private",
+	} {
+		p, all, _ := checkExample(t, map[string]string{"more.sql": sql}, map[string]string{"setup.sql": "[more.sql]"})
+		if kept := must.Get(all.Keep(t.TempDir(), p))(t); filepath.Dir(kept.Setup.SQL[0]) != want {
+			t.Errorf("the copy of %q is %s", sql, kept.Setup.SQL[0])
+		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"spillway/internal/sys/owned"
 )
 
-// DirPrivate, in the directory of a run, has the copies of captured messages and seeds. Uploads leave it
-// out, also those of action.yml and docs/gate-workflow-gitlab.yml.
+// DirPrivate, in the directory of a run, has the copies of captured messages, and of SQL with rows or passwords.
+// Uploads leave it out, also those of action.yml and docs/gate-workflow-gitlab.yml.
 const DirPrivate = "private"
 
 // createArchive packs dir, without DirPrivate, into a temporary .tar.gz, in which the top-level

@@ -17,6 +17,8 @@ type Effects struct {
 	Fewest int `json:"per_message_min"`
 	Most   int `json:"per_message_max"`
 
+	HasExemptType bool `json:"exempt_type,omitempty"` // a type of message.versions had no effect here, and is left out of that range
+
 	// Compared means that a drill knew the number of each message from reference runs. NotCompared is why it did not.
 	Compared    bool   `json:"compared,omitempty"`
 	NotCompared string `json:"not_compared,omitempty"`

@@ -229,7 +229,7 @@ func (j checker) checkEffects() result.Check {
 	}
 	without := j.messages.WithoutEffect
 	limit := j.profile.Expect.WithoutEffect
-	whyUnjudged := j.whyCountsUnjudged(j.mayLackEffects)
+	whyUnjudged := cmp.Or(j.whyCountsUnjudged(j.mayLackEffects), j.whyTypeUnjudged())
 	allHaveEffects := without != nil && *without == 0 && j.messages.NotAudited == 0
 	allHaveCountedEffects := len(j.result.Counted()) > 0 && allHaveEffects
 	wouldShowMissing := j.comparedTables() != "" || allHaveCountedEffects
@@ -303,6 +303,17 @@ func (j checker) whyCountsUnjudged(mayHideDefect func(e *result.Effects, perMess
 		default:
 			return fmt.Sprintf("a message had %d to %d effects in %s, so only identical ones count as a defect; if the number should be fixed, set service.done.per_message.%s",
 				e.Fewest, e.Most, result.SourceText(e.Source), e.Source)
+		}
+	}
+	return ""
+}
+
+// whyTypeUnjudged names a source in which service.done.per_message expects effects, and one type of message had none. That may be
+// by design, or the service may have forgotten them. It returns "" if there is no such source.
+func (j checker) whyTypeUnjudged() string {
+	for _, e := range j.result.Counted() {
+		if e.HasExemptType && j.profile.Service.Done.PerMessage.Of(e.Source) > 0 {
+			return "a type of message.versions never had an effect in " + result.SourceText(e.Source) + "; if it should, run that type alone"
 		}
 	}
 	return ""

@@ -100,11 +100,12 @@ func TestCheckRun_namesTheSourcesOfEffects(t *testing.T) {
 		perMessage          int
 		duplicates, effects string // the start of the status and the evidence
 	}{
-		"two each":       {result.Effects{Total: 9, Fewest: 2, Most: 2}, 0, "pass no second effect in " + query + " or the mails", "pass no effect is missing in " + query + " or the mails"},
-		"some have none": {result.Effects{Total: 9, Most: 1, Absorbed: 3}, 0, "pass no second effect in " + query + " or the mails (3 sent again", "unknown a message had 0 to 1 effects in the mails"},
-		"it varies":      {result.Effects{Total: 9, Fewest: 1, Most: 2}, 0, "unknown a message had 1 to 2", "unknown a message had 1 to 2"},
-		"one may follow": {result.Effects{Total: 9, Most: 1}, 1, "pass", "unknown some effects in the mails were not found"},
-		"none arrived":   {result.Effects{}, 0, "pass no second effect in " + query + "$", "pass 0 messages"},
+		"two each":        {result.Effects{Total: 9, Fewest: 2, Most: 2}, 0, "pass no second effect in " + query + " or the mails", "pass no effect is missing in " + query + " or the mails"},
+		"some have none":  {result.Effects{Total: 9, Most: 1, Absorbed: 3}, 0, "pass no second effect in " + query + " or the mails (3 sent again", "unknown a message had 0 to 1 effects in the mails"},
+		"it varies":       {result.Effects{Total: 9, Fewest: 1, Most: 2}, 0, "unknown a message had 1 to 2", "unknown a message had 1 to 2"},
+		"one may follow":  {result.Effects{Total: 9, Most: 1}, 1, "pass", "unknown some effects in the mails were not found"},
+		"a type has none": {result.Effects{Total: 9, Fewest: 1, Most: 1, HasExemptType: true}, 1, "pass", "unknown a type of message.versions never had an effect in the mails"},
+		"none arrived":    {result.Effects{}, 0, "pass no second effect in " + query + "$", "pass 0 messages"},
 	} {
 		r, p := serviceRun()
 		row.mails.Source, p.Service.Done.PerMessage.Mail = profile.SourceMail, row.perMessage

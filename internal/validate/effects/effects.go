@@ -92,6 +92,7 @@ type source struct {
 func Judge(e Evidence, truth *account.Truth) Judgement {
 	j := Judgement{evidence: e, job: truth.Job, late: truth.Late, explained: map[int64]account.Problem{}}
 	var counted []*source
+	anyIsUsed := false
 	for _, from := range e.Sources {
 		s := &source{Source: from, totals: result.Effects{Source: from.Name}}
 		j.sources = append(j.sources, s)
@@ -107,14 +108,16 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 			}
 			continue
 		}
-		if isUsed := s.totals.Total > 0 || e.Reference.hasEffectsIn(s.Name); isUsed {
+		isUsed := s.totals.Total > 0 || e.Reference.hasEffectsIn(s.Name)
+		anyIsUsed = anyIsUsed || isUsed
+		if isUsed || s.hasFixedNumber() {
 			counted = append(counted, s)
 		}
 		if s.totals.Uneven(s.PerMessage) { // messages differ in their number of effects, so one more can hide
 			j.Doubtful = true
 		}
 	}
-	if len(counted) == 0 {
+	if len(counted) == 0 || (e.Leading && !anyIsUsed) { // in the latter case, nothing shows that a message was handled
 		return j
 	}
 	for seq := range truth.Span() {
@@ -153,7 +156,11 @@ func (s *source) countTotals(truth *account.Truth, isBad func(int64) bool) {
 	for seq := range truth.Span() {
 		c := s.Count(seq)
 		s.totals.Total += int64(c.Effects)
-		if isBad(seq) || s.isExempt(seq) {
+		if isBad(seq) {
+			continue
+		}
+		if s.isExempt(seq) {
+			s.totals.HasExemptType = s.totals.HasExemptType || isFinished(truth, seq)
 			continue
 		}
 		s.totals.Most = max(s.totals.Most, s.Number(c))

@@ -100,6 +100,8 @@ func TestJudge(t *testing.T) {
 		"identical ones by design":      {effectsRun{mails: "aa aa aa", inbox: true, perMessage: 2}, ""},
 		"none, which may be meant":      {effectsRun{mails: "a a -", inbox: true}, "1 without"},
 		"one of two is missing":         {effectsRun{mails: "ab ab a", inbox: true, perMessage: 2}, "1 missing, claimed-without-effect"},
+		"all are missing":               {effectsRun{mails: "- - -", inbox: true, perMessage: 1}, "3 missing, 3 without, claimed-without-effect"},
+		"all may have been missed":      {effectsRun{mails: "- - -", inbox: true, perMessage: 1, doubt: "unnamed"}, "3 without, 1 unaudited"},
 		"none, which is allowed":        {effectsRun{mails: "a a -", inbox: true, perMessage: 1, without: new(int64(1))}, "1 without"},
 		"a retry may send it yet":       {effectsRun{mails: "a a -", inbox: true, perMessage: 1, queued: true}, ""},
 		"an invalid message needs none": {effectsRun{mails: "a a -", inbox: true, perMessage: 1, bad: true}, "1 without"},

@@ -54,9 +54,14 @@ func (p *Profile) HoldLimit() (limit time.Duration, name string) {
 	}
 }
 
+// TimeoutFor returns a timeout, in whole seconds, within which a call of that length stays well.
+func TimeoutFor(call time.Duration) time.Duration {
+	return (2*call + time.Second).Truncate(time.Second)
+}
+
 // SetForLongCall returns the key=value setting with which a call of that length stays well within HoldLimit.
 func (p *Profile) SetForLongCall(call time.Duration) string {
-	limit := (2*call + time.Second).Truncate(time.Second)
+	limit := TimeoutFor(call)
 	switch {
 	case p.Broker == BrokerRabbitMQ:
 		return "topology.consumer_timeout=" + limit.String()

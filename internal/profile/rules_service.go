@@ -159,7 +159,7 @@ func checkServiceDone(v *validator) {
 	case d.Versions != "" && d.SQL == "":
 		v.report("service.done.versions", "requires service.done.sql")
 	case d.Key != "" && !seesKeys:
-		v.report("service.done.key", "requires service.done.sql or service.done.command, or a service that the run starts on its database or a stand-in")
+		v.report("service.done.key", "requires service.done.sql or service.done.command, or a service that the run starts on its database or a mock server")
 	}
 	if _, err := envelope.ParseIDPlace(d.Event.ID); err != nil {
 		v.report("service.done.event.id", "%s is not a valid id location: %v", quoteShort(d.Event.ID), err)

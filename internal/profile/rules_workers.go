@@ -138,7 +138,7 @@ func checkWithoutEffect(v *validator) {
 	countsWrites := !s.Done.Configured() && len(s.Writes.Effects) > 0
 	definesEffect := s.Done.Effects != "" || s.HasSources() || countsWrites
 	if v.Expect.WithoutEffect != nil && !definesEffect {
-		v.report("expect.without_effect", "needs service.done.effects, a query that counts the effects of each message; service.done.command or a stand-in; or, without service.done, service.writes.effects")
+		v.report("expect.without_effect", "needs service.done.effects, a query that counts the effects of each message; service.done.command or a mock server; or, without service.done, service.writes.effects")
 	}
 }
 

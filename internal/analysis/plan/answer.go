@@ -6,7 +6,7 @@
 // Terms:
 //   - An objective is a limit that the plan must meet: an --slo, or --within. A miss is a sentence that says why a plan
 //     is MISSED. A plan that the runs neither prove nor refute is UNDECIDED.
-//   - A figure is a number that a plan predicts. For a user's service it has a range, whose bad end assumes slow
+//   - A figure is a number that a plan predicts. For a user's service it has a range, whose pessimistic end assumes slow
 //     instances and bad luck.
 //   - A caveat lowers the confidence in a plan (Certainty), but does not change its verdict.
 //   - A fleet is the instances of a user's service, sized for varying traffic.
@@ -103,7 +103,7 @@ type Plan struct {
 	Demand        *Demand `json:"demand,omitempty"`
 	Fleet         *Fleet  `json:"fleet,omitempty"` // with varying traffic, and for the outage of a service without retry delays
 	// LongestOutageSeconds is the longest outage in which the objectives still hold, even at the
-	// bad end of the predicted range.
+	// pessimistic end of the predicted range.
 	LongestOutageSeconds *float64 `json:"longest_outage_seconds,omitempty"`
 }
 

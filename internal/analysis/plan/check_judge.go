@@ -110,7 +110,7 @@ func (check *Check) judgePrediction(verification *Verification) {
 	}
 }
 
-// worseThanPredicted describes the figures that clearly exceed the bad end of their predicted
+// worseThanPredicted describes the figures that clearly exceed the pessimistic end of their predicted
 // range. That end is Comparison.Greatest, which is nil for a figure without a range. The excess must be above
 // PredictionTolerance, and above one second or message of the run: 10 s in production at a time scale of 0.1.
 func (check *Check) worseThanPredicted(rows []Comparison) (out []string) {

@@ -24,7 +24,7 @@ type Comparison struct {
 	Name      string   `json:"name"`
 	Path      string   `json:"path"` // path in result.json
 	Predicted *float64 `json:"predicted"`
-	Greatest  *float64 `json:"greatest,omitempty"` // the bad end of the prediction's range, for a user's service
+	Greatest  *float64 `json:"greatest,omitempty"` // the pessimistic end of the prediction's range, for a user's service
 	Measured  *float64 `json:"measured"`
 	Unsure    string   `json:"unsure"` // why a run may differ from Predicted by more than 15 %; "" if no reason is known
 }

@@ -8,7 +8,7 @@
 //     which a Kafka topic has no partition left.
 //   - The noise is the share by which a measured capacity may be wrong, at least 4 %. The minimum of the margin,
 //     model.MinMargin, is also the tolerance for comparing two measurements.
-//   - The bad end of a Range (Greatest) has the slowest instances that the runs allow, and bad luck. The good end
+//   - The pessimistic end of a Range (Greatest) has the slowest instances that the runs allow, and bad luck. The good end
 //     (Least) has the fastest.
 //   - Retry delays block each other if they share a queue: RabbitMQ expires only the first message of a queue, so a
 //     long delay holds back shorter ones. The simulation omits this.

@@ -103,7 +103,7 @@ func AllMeet(m *Model, s *model.Scenario, episodes []Episode) (bool, error) {
 }
 
 // JudgeRange returns the verdict on the median of a range. It has misses only if even the good end has, and otherwise those
-// of the bad end as its MarginMisses.
+// of the pessimistic end as its MarginMisses.
 func JudgeRange(s *model.Scenario, r *Range) *model.Verdict {
 	v := Judge(s, &r.Median)
 	if !v.IsMet() && !Judge(s, &r.Least).IsMet() {

@@ -15,7 +15,7 @@ type Range struct{ Median, Least, Greatest Prediction }
 // seedsPerRange is the number of simulations that show what chance does.
 const seedsPerRange = 9
 
-// PredictRange predicts an episode as it is, at its good end and at its bad end. If each message is
+// PredictRange predicts an episode as it is, at its good end and at its pessimistic end. If each message is
 // simulated, the range also covers other seeds.
 func PredictRange(m *Model, s Episode) (Range, error) {
 	episodes := []Episode{s}
@@ -109,7 +109,7 @@ func (p *Prediction) judgedFields() []**float64 {
 	return append(p.Fields(), &p.queueWait, &p.queueLength, &p.FinalUtilisation)
 }
 
-// PredictBadEnd estimates the bad end of PredictRange by one simulation.
+// PredictBadEnd estimates the pessimistic end of PredictRange by one simulation.
 func PredictBadEnd(m *Model, e Episode) (Prediction, error) {
 	p, err := Predict(m, m.atBadEnd(e))
 	if usual := p.PeakReturnsPerSecond; usual != nil {

@@ -53,7 +53,7 @@ func (s StandIn) Report(_ *lifecycle.Facts, _ *result.Result, f *validate.Findin
 			result.SourceText(s.Source), t.Unnamed).
 			WithFix(passOnID)
 	default:
-		f.Warn(result.CodeEffectsUnread, "%s were not counted, since the stand-in accepted none", result.SourceText(s.Source)).
+		f.Warn(result.CodeEffectsUnread, "%s were not counted, since the mock server accepted none", result.SourceText(s.Source)).
 			WithFix("check the service's settings and its log")
 	}
 }

@@ -35,14 +35,14 @@ func (src *sources) startStandIns(servers *process.Servers) (err error) {
 		}
 		dependency, err := standin.StartDependency(c)
 		if err != nil {
-			return sut.Errorf("start the stand-in for {{dependency}}: %w", err)
+			return sut.Errorf("start the mock server for {{dependency}}: %w", err)
 		}
 		src.dependency = dependency
 		servers.Dependency = dependency.URL
 	}
 	if p.Has(profile.SourceMail) {
 		if src.mail, err = standin.StartMail(); err != nil {
-			return sut.Errorf("start the stand-in for {{smtp_port}}: %w", err)
+			return sut.Errorf("start the mock server for {{smtp_port}}: %w", err)
 		}
 		servers.SMTPHost = src.mail.Host
 		servers.SMTPPort = src.mail.Port

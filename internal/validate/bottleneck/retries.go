@@ -2,9 +2,9 @@ package bottleneck
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -40,7 +40,7 @@ func callsTimeOut(r *run) *finding {
 		return nil
 	}
 	a := advice{text: "Give a call more time, or less work."}
-	a.addSetting("workers.handler_timeout", profileDuration(math.Floor(2*r.callWork()+1)))
+	a.addSetting("workers.handler_timeout", profile.TimeoutFor(time.Duration(r.callWork()*float64(time.Second))).String())
 	return &finding{
 		names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
 		evidence: fmt.Sprintf("A call takes %s on average, and the handler's timeout ends it after %s.", formatSeconds(r.callWork()), formatSeconds(timeout)),

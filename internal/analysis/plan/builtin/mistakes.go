@@ -2,7 +2,6 @@ package builtin
 
 import (
 	"strings"
-	"time"
 
 	"spillway/internal/model"
 	"spillway/internal/model/workermodel"
@@ -67,7 +66,7 @@ func offerLongerHandlerTimeout(m *workermodel.Model, share float64) []offer {
 	if call == 0 {
 		return nil
 	}
-	timeout := (2*call + time.Second).Truncate(time.Second).String()
+	timeout := profile.TimeoutFor(call).String()
 	return offerSet("raise the handler's timeout to "+timeout, "workers.handler_timeout=%s", timeout)
 }
 

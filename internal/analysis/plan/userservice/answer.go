@@ -274,7 +274,7 @@ func (a *Answer) setPrediction(r *servicemodel.Range) {
 		if r.Median.Episode.AgeMargin > 0 {
 			cause = "bursts within a second"
 		}
-		a.addLastingDoubt("it depends on " + cause + " and on the speed of the instances; at the bad end of the range, " +
+		a.addLastingDoubt("it depends on " + cause + " and on the speed of the instances; at the pessimistic end of the range, " +
 			format.Clauses(plan.MissTexts(v.MarginMisses)...))
 	}
 }

@@ -10,6 +10,6 @@
 //   - The everyday wait is how long messages wait under an autoscaler without a peak or an outage.
 //
 // Invariants:
-//   - A plan is met only if the bad end of its range is.
+//   - A plan is met only if the pessimistic end of its range is.
 //   - No miss rests on the rate of a single run.
 package userservice

@@ -53,7 +53,7 @@ func (a *Answer) addHeadroom(n int, predict, predictMargin worstCasePredictor) e
 	return err
 }
 
-// addLostInstance says what n-1 instances do at the bad end. If they meet the objectives there, it also says whether
+// addLostInstance says what n-1 instances do at the pessimistic end. If they meet the objectives there, it also says whether
 // they miss the margin, which is then the reason for the last instance.
 func (a *Answer) addLostInstance(n int, predict, predictMargin worstCasePredictor) error {
 	variant := plan.Variant{Name: "one instance fewer", Outcome: "nothing is handled"}
@@ -65,7 +65,7 @@ func (a *Answer) addLostInstance(n int, predict, predictMargin worstCasePredicto
 		}
 		variant.Met = servicemodel.Judge(&a.req.Scenario, &p).IsMet()
 		variant.Figures = p.Figures
-		variant.Outcome = fmt.Sprintf("at the bad end (%s slower), %s", format.Percent(noise), cmp.Or(missText(&a.req.Scenario, &p), mainFigureText(&p)))
+		variant.Outcome = fmt.Sprintf("at the pessimistic end (%s slower), %s", format.Percent(noise), cmp.Or(missText(&a.req.Scenario, &p), mainFigureText(&p)))
 	}
 
 	if variant.Met {

@@ -74,7 +74,7 @@ func TestFailures_comeFromHandledMessagesAndWaitingRetries(t *testing.T) {
 		"as the profile says": {peak(t, 30, "2m"), cutOff(t, 4, "service.dependency.down=0.01"), []string{"MISSED", "expected 5 min 30 s"}},
 		"of its own":          {peak(t, 30, "2m"), cutOff(t, 3), []string{"MISSED", "1.0 % of the attempts failed", "expected 5 min 30 s"}},
 		"none":                {peak(t, 30, "2m"), cutOff(t, 0), []string{"MET", "MET  2 instances are enough: "}},
-		"a third by bad luck": {peak(t, 30, "10m"), cutOff(t, 3, "service.dependency.down=0.01"), []string{"UNDECIDED", "at the bad end of the range", "expected 35 min 3"}},
+		"a third by bad luck": {peak(t, 30, "10m"), cutOff(t, 3, "service.dependency.down=0.01"), []string{"UNDECIDED", "at the pessimistic end of the range", "expected 35 min 3"}},
 	})
 }
 
@@ -206,9 +206,9 @@ func TestFleet_rangeDecides(t *testing.T) {
 		return []model.Run{fleetRun(t, 1, each), fleetRun(t, 5, 5*each), blocked(t, 20)}
 	}
 	checkCases(t, map[string]planCase{
-		"throughout":      {five, runs(102), []string{"MET", "5 instances with the outage (measured)", "Utilization", "98 %", "one instance fewer: at the bad end (4 % slower), oldest age 4"}},
-		"in the middle":   {five, runs(97), []string{"UNDECIDED", "5 instances may be enough", "at the bad end of the range"}},
-		"at the good end": {five, runs(94), []string{"UNDECIDED", "at the bad end of the range"}},
+		"throughout":      {five, runs(102), []string{"MET", "5 instances with the outage (measured)", "Utilization", "98 %", "one instance fewer: at the pessimistic end (4 % slower), oldest age 4"}},
+		"in the middle":   {five, runs(97), []string{"UNDECIDED", "5 instances may be enough", "at the pessimistic end of the range"}},
+		"at the good end": {five, runs(94), []string{"UNDECIDED", "at the pessimistic end of the range"}},
 		"nowhere":         {five, runs(90), []string{"MISSED", "With 5 instances"}},
 	})
 }

@@ -68,7 +68,7 @@ func TestThroughput(t *testing.T) {
 		"partitions that a backlog hides": {plan.Request{Rate: 25}, []model.Run{skewed(3, 22.6, 1, backlog), skewed(6, 40, 1, backlog)},
 			[]string{"UNDECIDED", "whether message.key makes one partition fall behind first"}},
 		"a slow message": {peak(t, 1, "5s"), []model.Run{withSeries(one, 0.5, uneven...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)},
-			[]string{"UNDECIDED", "at the bad end of the range"}},
+			[]string{"UNDECIDED", "at the pessimistic end of the range"}},
 		"a fast service on an uneven machine": {peak(t, 1, "1s"), []model.Run{withSeries(fleetRun(t, 1, 2000), 0.5, slices.Repeat([]float64{2100, 1900}, 10)...),
 			withSeries(fleetRun(t, 2, 4000), 0.5, level(4000)...)}, []string{"MET"}},
 		"no slow message": {peak(t, 1, "5s"), []model.Run{withSeries(one, 0.5, level(5)...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)}, []string{"MET"}},

@@ -107,7 +107,7 @@ func checkOneInstanceFewer(t *testing.T, seed uint64) {
 			}
 			fewer := made.Variants[0]
 			missesMargin := strings.Contains(fewer.Outcome, "but at the margin (10 % slower), ")
-			if fewer.Met != missesMargin || !strings.HasPrefix(fewer.Outcome, "at the bad end (4 % slower), ") {
+			if fewer.Met != missesMargin || !strings.HasPrefix(fewer.Outcome, "at the pessimistic end (4 % slower), ") {
 				t.Errorf("the last instance has no reason in\n%s", plantest.Text(made.Plan))
 			}
 			if made.ChoosesServiceRetries() {

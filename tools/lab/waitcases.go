@@ -63,7 +63,7 @@ func waitCases() []waitCase {
 		{name: "sweep", profile: busy, command: timed("sweep p.yaml --vary workers.count=1,2,4 --vary workers.ack_batch=1,8")},
 		{name: "gate", profile: busy, prepare: commitAndChange, command: timed("gate p.yaml --base HEAD")},
 		{name: "plan", profile: busy, command: timed("plan p.yaml --outage 5m --slo 'age<10m'")},
-		{name: "plan-from", profile: busy, prepare: makeRun, command: timed("plan p.yaml --from earlier --rate 50 --outage 5m --slo 'age<10m'")},
+		{name: "plan-from", profile: busy, prepare: makeRun, command: timed("plan --from earlier --rate 50 --outage 5m --slo 'age<10m'")},
 		{name: "report", profile: busy, prepare: makeRun, command: "spillway report earlier --format html"},
 		{name: "go-examples", profile: light, prepare: goExamples, command: goExamples, hasOneSize: true},
 	}

@@ -10,8 +10,8 @@ func (p *Profile) PublishesOnly() bool {
 	return p.Workers.Count == 0 && p.Workers.Prefetch > 0 && !p.Service.Configured() // an empty profile has no prefetch either
 }
 
-// followNoWorkers lets the messages stay queued if nothing consumes them. As in followChoices, a stated default follows only
-// an override.
+// followNoWorkers sets expect.queued to any if nothing consumes the messages. A 0 that the user wrote stays, unless it is in
+// the file and a flag has removed the workers: a saved profile has every key, so its 0 may be just the default.
 func (d *decoder) followNoWorkers(p *Profile) {
 	const cause, path = "workers.count", "expect.queued"
 	if !p.PublishesOnly() || p.Expect.Queued == nil || *p.Expect.Queued != 0 {
@@ -19,7 +19,8 @@ func (d *decoder) followNoWorkers(p *Profile) {
 	}
 
 	_, written := d.positions[path]
-	if !written || (d.overridden(cause) && !d.overridden(path)) {
+	isOutdatedByFlag := d.overridden(cause) && !d.overridden(path)
+	if !written || isOutdatedByFlag {
 		p.Expect.Queued = nil
 		p.Adjusted = append(p.Adjusted, Adjustment{Path: path, From: "0", To: "any", Cause: cause, CauseValue: "0"})
 	}

@@ -13,7 +13,7 @@ import (
 
 // This file has the percentiles that are unknown for lack of samples. They are NaN here, and null in JSON.
 
-// OmitPercentiles makes the percentiles unknown of each latency that has fewer than minSamples.
+// OmitPercentiles finds each latency with fewer than minSamples, and marks its percentiles as unknown.
 func OmitPercentiles(r *Result, minSamples int64) {
 	for _, l := range latenciesOf(r) {
 		if l.Count < minSamples {
@@ -27,17 +27,17 @@ func (r *Result) LacksPercentiles() bool {
 	return slices.ContainsFunc(latenciesOf(r), (*Latency).LacksPercentiles)
 }
 
-// IsUnknownPercentile reports whether a path names such a percentile.
+// IsUnknownPercentile reports whether a path, such as latency_seconds.confirm.p99, names a percentile that is marked as unknown.
 func (r *Result) IsUnknownPercentile(path string) bool {
-	owner, _, isPercentile := strings.CutLast(path, ".p")
-	if !isPercentile || typeAt(owner) != reflect.TypeFor[Latency]() {
+	latency, _, isPercentile := strings.CutLast(path, ".p")
+	if !isPercentile || typeAt(latency) != reflect.TypeFor[Latency]() {
 		return false
 	}
-	median := valueAt(r, owner+".p50")
+	median := valueAt(r, latency+".p50") // all percentiles of a latency are marked together
 	return median.IsValid() && math.IsNaN(median.Float())
 }
 
-// latenciesOf returns all that were measured.
+// latenciesOf returns the latencies that a run has measured.
 func latenciesOf(r *Result) []*Latency {
 	l := &r.Latency
 	all := []*Latency{l.Confirm, l.Acceptance, l.Sojourn, l.SojournUncorrected, l.Service, l.ScheduleLag, l.RelayLag, l.DelayError, l.Response}

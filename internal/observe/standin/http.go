@@ -39,8 +39,8 @@ func Serve(handler http.Handler) (*Server, error) {
 // Close stops the server immediately.
 func (s *Server) Close() error { return s.server.Close() }
 
-// Dependency stands in for an HTTP API. It gives each request that it accepts the same response, but for
-// the number of its message. A request that it refuses has no effect.
+// Dependency stands in for an HTTP API. It gives each request that it accepts the same response,
+// with {{seq}} filled in. A request that it refuses has no effect.
 type Dependency struct {
 	*Tally
 	*Server
@@ -84,9 +84,10 @@ func (d *Dependency) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	seq := int64(0)
-	if seqs := d.count(r, body, tooLarge); len(seqs) > 0 {
+	if seqs := d.record(r, body, tooLarge); len(seqs) > 0 {
 		seq = seqs[0]
-		if d.losses.lose(r, seq, time.Now()) {
+		isResponseLost := d.losses.lose(r, seq, time.Now())
+		if isResponseLost {
 			panic(http.ErrAbortHandler) // closes the connection
 		}
 	}
@@ -130,9 +131,9 @@ func readBody(r *http.Request) (body []byte, tooLarge bool, err error) {
 	return expanded, tooLarge || expandsBeyond, nil
 }
 
-// count records the effect of a request, and returns the messages that its response is about. Safe methods have
+// record counts the effect of a request, and returns the messages that its response is about. Safe methods have
 // no effect, and PUT and DELETE have one for each URL (RFC 9110, section 9.2).
-func (d *Dependency) count(r *http.Request, body []byte, tooLarge bool) []int64 {
+func (d *Dependency) record(r *http.Request, body []byte, tooLarge bool) []int64 {
 	target := targetOf(r)
 	key := d.cfg.Key.Find("", "", r.Header.Get, body)
 	e := effect{content: d.hash(target + string(body)), keyed: key != ""}

@@ -16,6 +16,7 @@ var (
 	// block executes.
 	rolePassword = regexp.MustCompile(`(?i)((?:\b(?:create|alter)\s+(?:role|user|group)\b|\boptions\s*\()[^;]*?\b(?:ssl)?password"?\s+)` +
 		`(''[^']+''|e'(?:[^'\\]|''|\\.)+'|'(?:[^']|'')+'|\$\w*\$[^$]+\$\w*\$)`)
+	// connectionString matches psql's \connect, and a string such as 'host=db password=secret'.
 	connectionString = regexp.MustCompile(`(?im)^\\c.*|'[^'\n]*\b(?:host|hostaddr|dbname)=(?:[^'\n]|'')*'`)
 	keywordPassword  = regexp.MustCompile(`(?i)(\bpassword=)(?:''[^']+''|[^\s'"&]+)`)
 	urlPassword      = regexp.MustCompile(`(://[^\s:/@'"]*:)[^\s/'"]+@`)
@@ -28,6 +29,7 @@ func MaskPasswords(data []byte) []byte {
 	text := decode(data)
 	var out strings.Builder
 	copied := 0
+	// Each statement with rows is copied as it is, and the text before it is masked.
 	for s := newScanner(text); ; {
 		it, err := s.next()
 		if err != nil || it.kind == itemEOF {
@@ -65,9 +67,9 @@ func mask(sql string) string {
 		switch before, literal := m[1], m[2]; {
 		case strings.Contains(literal, " || "), literal == "''%s''": // not a password, but code that builds the statement
 			return text
-		case strings.HasPrefix(literal, "''") && !strings.HasPrefix(literal, "'''"):
+		case strings.HasPrefix(literal, "''") && !strings.HasPrefix(literal, "'''"): // within another string, where quotes are doubled
 			return before + "''" + maskedPassword + "''"
-		case literal[0] == '$':
+		case literal[0] == '$': // $tag$secret$tag$
 			tag := literal[:strings.IndexByte(literal[1:], '$')+2]
 			return before + tag + maskedPassword + tag
 		default:

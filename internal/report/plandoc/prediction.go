@@ -20,8 +20,8 @@ func Prediction(p *plan.Prediction, _ document.Folder) *document.Document {
 	}
 	opening.Note(document.Important, "Ignored", p.Ignored...)
 	if len(p.Timeline) > 1 {
-		courses := []course{plannedCourse("", p.Timeline)}
-		opening.Add(timelineOf(p.Timeline, []document.Panel{agePanel("", courses), backlogPanel(courses)}))
+		curves := []curve{plannedCurve("", p.Timeline)}
+		opening.Add(timelineOf(p.Timeline, []document.Panel{agePanel("", curves), backlogPanel(curves)}))
 	}
 
 	table := document.Table{Head: []string{"path in result.json", "predicted", "uncertain"}}

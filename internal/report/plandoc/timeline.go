@@ -13,8 +13,8 @@ import (
 	"spillway/internal/result"
 )
 
-// course is one choice of settings over the scenario.
-type course struct {
+// curve has the simulated states of one choice of settings, in the order of time. Each panel draws it as a line.
+type curve struct {
 	name   string
 	colour document.Colour
 	states []plan.State
@@ -38,10 +38,10 @@ func timelineNamed(p *plan.Plan, name string) document.Timeline {
 		return document.Timeline{}
 	}
 
-	courses := coursesOf(p, name)
-	panels := append(agePanels(p, courses), backlogPanel(courses))
+	curves := curvesOf(p, name)
+	panels := append(agePanels(p, curves), backlogPanel(curves))
 	if p.IsForFleet() {
-		panels = append(panels, panel("Instances", courses, func(s *plan.State) float64 { return float64(s.Instances) }))
+		panels = append(panels, panel("Instances", curves, func(s *plan.State) float64 { return float64(s.Instances) }))
 	}
 
 	t := timelineOf(moments, panels)
@@ -78,38 +78,38 @@ func timelineOf(moments []plan.Moment, panels []document.Panel) document.Timelin
 	}
 }
 
-func plannedCourse(name string, moments []plan.Moment) course {
-	c := course{name: name, colour: document.Teal}
+func plannedCurve(name string, moments []plan.Moment) curve {
+	c := curve{name: name, colour: document.Teal}
 	for _, m := range moments {
 		c.states = append(c.states, m.Fixed)
 	}
 	return c
 }
 
-func coursesOf(p *plan.Plan, name string) []course {
+func curvesOf(p *plan.Plan, name string) []curve {
 	moments := p.SimulatedScenario().Timeline
-	courses := []course{plannedCourse(name, moments)}
+	curves := []curve{plannedCurve(name, moments)}
 	if moments[0].Scaled != nil {
-		scaled := course{name: "with the autoscaler", colour: document.Purple}
+		scaled := curve{name: "with the autoscaler", colour: document.Purple}
 		for _, m := range moments {
 			scaled.states = append(scaled.states, *cmp.Or(m.Scaled, &m.Fixed))
 		}
-		courses = append(courses, scaled)
+		curves = append(curves, scaled)
 	}
 
 	if current := p.Baseline().Timeline; len(current) == len(moments) {
-		name = "current settings"
+		label := "current settings"
 		if currentLossText(p) != "" {
-			name += ", without the messages that they park"
+			label += ", without the messages that they park"
 		}
-		courses = append(courses, course{name, document.Grey, current})
+		curves = append(curves, curve{label, document.Grey, current})
 	}
-	return courses
+	return curves
 }
 
-func panel(title string, courses []course, value func(*plan.State) float64) document.Panel {
+func panel(title string, curves []curve, value func(*plan.State) float64) document.Panel {
 	p := document.Panel{Title: title}
-	for _, c := range courses {
+	for _, c := range curves {
 		series := document.Series{Name: c.name, Colour: c.colour}
 		for i := range c.states {
 			series.Values = append(series.Values, value(&c.states[i]))
@@ -119,13 +119,13 @@ func panel(title string, courses []course, value func(*plan.State) float64) docu
 	return p
 }
 
-func backlogPanel(courses []course) document.Panel {
-	return panel("Backlog (messages)", courses, func(s *plan.State) float64 { return s.Backlog })
+func backlogPanel(curves []curve) document.Panel {
+	return panel("Backlog (messages)", curves, func(s *plan.State) float64 { return s.Backlog })
 }
 
 // agePanel charts the oldest age of a class, or of all messages if that is "".
-func agePanel(class string, courses []course) document.Panel {
-	p := panel(result.Joined(" of ", "Oldest message", class), courses, func(s *plan.State) float64 {
+func agePanel(class string, curves []curve) document.Panel {
+	p := panel(result.Joined(" of ", "Oldest message", class), curves, func(s *plan.State) float64 {
 		if class == "" {
 			return s.OldestSeconds
 		}
@@ -135,22 +135,22 @@ func agePanel(class string, courses []course) document.Panel {
 	return p
 }
 
-// agePanels returns a panel for each class that an objective names. That of all messages would only repeat the oldest
-// class, so it then needs a limit of its own.
-func agePanels(p *plan.Plan, courses []course) (panels []document.Panel) {
+// agePanels returns a panel for each class that an objective names. The age of all messages is that of the oldest
+// class, so it gets a panel only if an objective limits it, or if no class has one.
+func agePanels(p *plan.Plan, curves []curve) (panels []document.Panel) {
 	for _, class := range p.WorstClasses(plan.ChartedClasses) {
-		if _, isCharted := courses[0].states[0].ClassAges[class]; isCharted {
-			panels = append(panels, withLimit(agePanel(class, courses), p, result.ClassPath(class, model.OldestPath)))
+		if _, isCharted := curves[0].states[0].ClassAges[class]; isCharted {
+			panels = append(panels, withLimit(agePanel(class, curves), p, result.ClassPath(class, model.OldestPath)))
 		}
 	}
 
-	if total := withLimit(agePanel("", courses), p, model.OldestPath); total.Limit > 0 || len(panels) == 0 {
+	if total := withLimit(agePanel("", curves), p, model.OldestPath); total.Limit > 0 || len(panels) == 0 {
 		panels = slices.Insert(panels, 0, total)
 	}
 	return panels
 }
 
-// withLimit adds the upper limit on the very figure that a panel shows, if there is one.
+// withLimit draws the objective for the figure at path into a panel, if the plan has one that is an upper limit.
 func withLimit(panel document.Panel, p *plan.Plan, path string) document.Panel {
 	for _, o := range p.ObjectiveOutcomes() {
 		if o.Path == path && strings.HasPrefix(o.Op, "<") {

@@ -12,8 +12,29 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
+
+// verifiedPlan runs a plan with --verify, and checks its exit code and output. If its run has missed on a busy
+// machine, the plan must be undecided instead.
+func verifiedPlan(t *testing.T, c call, out string, code int, says string) (answer plan.Plan) {
+	t.Helper()
+	end := spillway(t, c)
+	text, err := os.ReadFile(filepath.Join(out, "answer.json"))
+	if err != nil || json.Unmarshal(text, &answer) != nil || answer.Verification == nil {
+		t.Fatalf("exit %d without a verification:\n%s", end.code, end.output())
+	}
+	r := must.Get(upgrade.ReadResult(filepath.Join(out, answer.Verification.Directory)))(t)
+	if !answer.Verification.Met && describe.Noise(r) != "" {
+		code, says = result.ExitInvalid, "UNDECIDED"
+	}
+	if end.code != code || !strings.Contains(end.stdout, says) {
+		t.Fatalf("exit %d, want %d and %q in\n%s", end.code, code, says, end.output())
+	}
+	return answer
+}
 
 func TestPlan_verify(t *testing.T) {
 	t.Parallel()
@@ -34,12 +55,8 @@ func TestPlan_verify(t *testing.T) {
 			out := t.TempDir()
 			c := s.call(slices.Concat([]string{"plan", "--from", from, "--verify", "--verify-for", "3s", "--verbose", "-o", out}, row.args)...)
 			c.env = append(c.env, "TMPDIR="+t.TempDir()) // for a machine lock of its own
-			if end := spillway(t, c); end.code != row.code || !strings.Contains(end.stdout, row.says) {
-				t.Fatalf("exit %d, want %d and %q in\n%s", end.code, row.code, row.says, end.output())
-			}
-			var answer plan.Plan
-			must.Do(t, json.Unmarshal(must.Get(os.ReadFile(filepath.Join(out, "answer.json")))(t), &answer))
-			if v := answer.Verification; v == nil || v.Rows[0].Predicted == nil || v.Rows[0].Measured == nil || answer.Met != (row.code == 0) {
+			answer := verifiedPlan(t, c, out, row.code, row.says)
+			if v := answer.Verification; v == nil || v.Rows[0].Predicted == nil || v.Rows[0].Measured == nil || answer.Met != v.Met {
 				t.Errorf("answer.json has met %v and the verification %+v", answer.Met, v)
 			}
 		})
@@ -80,11 +97,7 @@ expect: {busy_machine: true}
 		"--slo", "classes.newsletter.backlog.drain_seconds<1h", "--slo", "classes.reset.messages.parked==0"},
 		set("load.classes.1.backlog=1600"))...)
 	c.env = append(c.env, "TMPDIR="+t.TempDir()) // for a machine lock of its own
-	if end := spillway(t, c); end.code != 0 || !strings.Contains(end.stdout, "drain time of newsletter") {
-		t.Fatalf("exit %d:\n%s", end.code, end.output())
-	}
-	var answer plan.Plan
-	must.Do(t, json.Unmarshal(must.Get(os.ReadFile(filepath.Join(out, "answer.json")))(t), &answer))
+	answer := verifiedPlan(t, c, out, 0, "drain time of newsletter")
 	for _, path := range []string{"classes.reset.latency_seconds.sojourn.p99", "classes.newsletter.backlog.drain_seconds"} {
 		if !slices.ContainsFunc(answer.Verification.Rows, func(c plan.Comparison) bool { return c.Path == path && c.Predicted != nil && c.Measured != nil }) {
 			t.Errorf("%s was not compared: %+v", path, answer.Verification.Rows)

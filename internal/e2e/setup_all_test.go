@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
 
@@ -79,7 +80,8 @@ func TestDefinitions_brokerDecidesPolicies(t *testing.T) {
 		t.Errorf("kept %s", kept)
 	}
 	again := runProfile(t, sharedServers(t).call("run", filepath.Join(r.dir, "profile.yaml")), 0)
-	if !slices.Equal(again.Run.Replays, r.Run.Replays) {
+	sameContent := func(a, b result.Replay) bool { return a.SHA256 == b.SHA256 } // the copy of the SQL has another name
+	if !slices.EqualFunc(again.Run.Replays, r.Run.Replays, sameContent) {
 		t.Errorf("the kept profile ran with %v, want %v", again.Run.Replays, r.Run.Replays)
 	}
 }

@@ -77,11 +77,11 @@ func (check *Check) ExpectsToHold(predicted, worst *result.Result) bool {
 }
 
 // doubtDisturbedRun makes a plan for the built-in workers undecided if the run that missed it was on a busy machine,
-// unless the user has accepted that. So it does if a slowly published backlog may explain every miss.
+// or if a slowly published backlog may explain every miss.
 func (check *Check) doubtDisturbedRun(r *result.Result, rows []Comparison) {
 	var doubt string
 	switch noise := describe.Noise(r); {
-	case noise != "" && check.Plan.IsForWorkers() && !check.Profile.Expect.BusyMachine:
+	case noise != "" && check.Plan.IsForWorkers():
 		doubt = noise + "; repeat it on a quiet machine"
 	case r.Backlog != nil && r.Backlog.RateLimited && len(check.implicitMisses(r, rows)) == 0:
 		doubt = "its backlog aged while it was published at --max-rate"

@@ -252,6 +252,7 @@ func TestCampaign_isVerifiedInPart(t *testing.T) {
 		r.Classes["reset"].OldestAge.Unsettled.Max = row.resetAge
 		if name == "disturbed" {
 			r.Process.OthersShareOfMachine = new(0.9)
+			check.Profile.Expect.BusyMachine = true
 		}
 		if name == "aged backlog" {
 			r.Backlog = &result.Backlog{RateLimited: true}

@@ -60,7 +60,7 @@ func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 	case becameBimodal && high > c.Allowed: // the median may hide the worse group
 		c.Status = p.inconclusiveStatus(row.Metric, Noisy)
 		c.Reason = "in the candidate, " + compare.BimodalText(*row.ModesB)
-	case high < c.Allowed, row.Metric.Counted && !p.MetricsChosen && highWithoutOutliers(row) < c.Allowed:
+	case high < c.Allowed, p.highWithoutOutliers(row) < c.Allowed:
 		c.Final = true
 	case isPaired && pairs < minMedianPairs:
 		c.Status = p.inconclusiveStatus(row.Metric, Unknown)
@@ -163,7 +163,11 @@ func regressionBounds(row *compare.Row, metricCount int) (low, high float64) {
 // highWithoutOutliers returns the lowest upper bound of a count's regression that a majority of the pairs gives, from the median
 // outwards. Other work on the server, such as a vacuum, is in the counts of a few runs. It would keep the bound of all pairs wide,
 // although the median decides in the end. passRisk is divided among the ways to choose those pairs.
-func highWithoutOutliers(row *compare.Row) float64 {
+func (p Policy) highWithoutOutliers(row *compare.Row) float64 {
+	if !row.Metric.Counted || p.MetricsChosen { // all pairs count
+		return math.Inf(1)
+	}
+
 	distance := func(ratio float64) float64 { return math.Abs(math.Log(ratio / row.Ratio.Mid)) }
 	ratios := slices.SortedFunc(slices.Values(row.Ratios), func(a, b float64) int { return cmp.Compare(distance(a), distance(b)) })
 	lowest := math.Inf(1)

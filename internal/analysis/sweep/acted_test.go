@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/analysis/stats"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
@@ -91,7 +92,7 @@ func TestNeverActed_otherKeyIsStillChosen(t *testing.T) {
 	if *r.Choice.RunnerUp > 1 {
 		t.Fatalf("cells %d and %d meet in the final, but are the same setting", r.Choice.Best+1, *r.Choice.RunnerUp+1)
 	}
-	r.Choice.Final = &sweep.Final{Pairs: 6, Verdict: "worse"}
+	r.Choice.Final = &sweep.Final{Pairs: 6, Ratio: new(stats.Exactly(0.8)), Verdict: "worse"}
 	if got, want := doctest.Headline(t, r), "RECOMMENDED  Use 2 workers, for 500 msg/s at a p99 latency of 20.0 ms"; got != want {
 		t.Errorf("Headline = %q, want %q", got, want)
 	}

@@ -11,6 +11,7 @@ import (
 )
 
 func TestBrokerMemory_awaitsAReadingThatOutlastsTheLoad(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const load = 3 * time.Second
 		m := NewBrokerMemory(func(ctx context.Context) int64 {

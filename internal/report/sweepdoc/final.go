@@ -63,7 +63,7 @@ func finalText(r *sweep.Report) string {
 		return ""
 	}
 
-	if c.Final.IsTiedInRounds {
+	if c.Final.Ratio == nil { // no pair was run
 		return "none was needed, since all runs of " + cellsText(c.Best) + " and of " + cellsText(*c.RunnerUp) + " were alike"
 	}
 

@@ -92,7 +92,6 @@ type source struct {
 func Judge(e Evidence, truth *account.Truth) Judgement {
 	j := Judgement{evidence: e, job: truth.Job, late: truth.Late, explained: map[int64]account.Problem{}}
 	var counted []*source
-	anyIsUsed := false
 	for _, from := range e.Sources {
 		s := &source{Source: from, totals: result.Effects{Source: from.Name}}
 		j.sources = append(j.sources, s)
@@ -108,16 +107,14 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 			}
 			continue
 		}
-		isUsed := s.totals.Total > 0 || e.Reference.hasEffectsIn(s.Name)
-		anyIsUsed = anyIsUsed || isUsed
-		if isUsed || s.hasFixedNumber() {
+		if e.isUsed(s) || s.hasFixedNumber() {
 			counted = append(counted, s)
 		}
 		if s.totals.Uneven(s.PerMessage) { // messages differ in their number of effects, so one more can hide
 			j.Doubtful = true
 		}
 	}
-	if len(counted) == 0 || (e.Leading && !anyIsUsed) { // in the latter case, nothing shows that a message was handled
+	if len(counted) == 0 || (e.Leading && !slices.ContainsFunc(counted, e.isUsed)) { // in the latter case, nothing shows that a message was handled
 		return j
 	}
 	for seq := range truth.Span() {
@@ -130,6 +127,11 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 		j.judgeAbsent(truth)
 	}
 	return j
+}
+
+// isUsed reports whether the service has had an effect in a source, in this run or in a reference run.
+func (e *Evidence) isUsed(s *source) bool {
+	return s.totals.Total > 0 || e.Reference.hasEffectsIn(s.Name)
 }
 
 // Totals returns the counts of the i-th source.

@@ -99,7 +99,7 @@ func (b *builder) passReason() string {
 	}
 
 	judged := b.where(func(c *check) bool { return c.metric != nil && c.Status != gate.Info && !c.isUnjudged() })
-	reason := fmt.Sprintf("no worse than its baseline in %d metrics", len(judged))
+	reason := "no worse than its baseline in " + result.Plural(len(judged), "metric")
 	for _, m := range b.Metrics {
 		switch name := result.NameOf(m.Metric); m.Role {
 		case gate.RoleTolerated:

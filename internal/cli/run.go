@@ -240,7 +240,7 @@ func runProfile(a *app, cmd *cobra.Command, arg string, f *runFlags) error {
 		Keep: f.keepPolicy(), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, MaxTime: f.maxTime,
 		Metrics: export.Endpoint(), Traces: traces, Instances: f.instances.runConfig(a.getenv),
 		Strict: f.strict, DefaultDrain: !loader.SetsDrainTimeout(source, sets),
-		Files: a.files, Log: panel, Progress: panel.Show, Page: ui.livePage(), Simulate: builtin.Advise,
+		Files: a.files, Log: panel.Log, Progress: panel.Show, Page: ui.livePage(), Simulate: builtin.Advise,
 	})
 	export.StopServing()
 	panel.Close()

@@ -10,12 +10,12 @@ import (
 
 	"spillway/internal/report/live"
 	"spillway/internal/run"
+	"spillway/internal/sut"
 )
 
 // Panel displays a run's progress: on a terminal as a few lines redrawn each second, in a pipe as
-// one line per pipeInterval and phase. As an io.Writer it receives the run's log, one line per
-// call. Commands with several runs call BeginStep and get a progress bar instead. It is safe for
-// concurrent use.
+// one line per pipeInterval and phase. Commands with several runs call BeginStep and get a
+// progress bar instead. It is safe for concurrent use.
 //
 // One goroutine does all output, so that a stalled reader (a full pipe, Ctrl-S) cannot block the
 // run's measurements or faults. Log lines that overflow the buffer are dropped and counted, and
@@ -96,27 +96,22 @@ func (p *Panel) AttachPage(page *live.Page, url string) {
 	p.pageURL = url
 }
 
-// Write implements io.Writer for log lines, which appear above the panel. It never blocks.
+// Write prints the output of builds and of starting servers above the panel, one line per call. It never blocks.
 func (p *Panel) Write(line []byte) (int, error) {
-	if text := string(line); !p.isNoise(text) {
-		p.enqueueLine(text)
-	}
+	p.enqueueLine(string(line))
 	return len(line), nil
 }
+
+// Log prints a run's log line above the panel, unless a series hides it. It never blocks.
+func (p *Panel) Log(kind sut.LineKind, line string) { p.PrefixedLog("")(kind, line) }
 
 // PrefixedLog returns the log for a run that runs beside others. It starts each line with prefix.
-func (p *Panel) PrefixedLog(prefix string) io.Writer { return prefixedLog{p, prefix} }
-
-type prefixedLog struct {
-	panel  *Panel
-	prefix string
-}
-
-func (l prefixedLog) Write(line []byte) (int, error) {
-	if text := string(line); !l.panel.isNoise(text) {
-		l.panel.enqueueLine(l.prefix + text)
+func (p *Panel) PrefixedLog(prefix string) sut.Log {
+	return func(kind sut.LineKind, line string) {
+		if p.admit(kind, line) {
+			p.enqueueLine(prefix + line + "\n")
+		}
 	}
-	return len(line), nil
 }
 
 // Logf prints a line above the panel. It never blocks.

@@ -2,12 +2,12 @@ package console
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"spillway/internal/analysis/series"
 	"spillway/internal/result"
+	"spillway/internal/sut"
 	"spillway/internal/sys/notify"
 )
 
@@ -38,25 +38,20 @@ func (p *Panel) Reporter() series.Reporter {
 	return series.Reporter{Progress: p.BeginStep, Log: p.Logf}
 }
 
-// routineLine matches the log lines that healthy runs have.
-var routineLine = regexp.MustCompile(`^(provision: |service: |setup\.command: |traces: |drain: skipped|backlog: (stopping|publishing|\d))`)
-
-// isNoise reports whether a log line of one run among several is routine, or was shown for an
-// earlier run.
-func (p *Panel) isNoise(line string) bool {
-	if p.step.Load() == nil {
-		return false
-	}
-	isExpectedTimeout := p.expectsBacklog.Load() && strings.HasPrefix(line, "drain: timed out")
-	isHiddenFault := !p.showFaults && strings.HasPrefix(line, "fault: ")
-	if routineLine.MatchString(line) || isExpectedTimeout || isHiddenFault {
+// admit reports whether to show a run's log line. In a series, it remembers each notice, and admits it only once.
+func (p *Panel) admit(kind sut.LineKind, line string) bool {
+	switch {
+	case p.step.Load() == nil:
 		return true
+	case kind == sut.Notice:
+		_, wasShown := p.shown.LoadOrStore(line, true)
+		return !wasShown
+	case kind == sut.FaultChange:
+		return p.showFaults
+	case kind == sut.DrainTimeout:
+		return !p.expectsBacklog.Load()
 	}
-	if !strings.HasPrefix(line, "warning: ") && !strings.HasPrefix(line, "note: ") && !strings.HasPrefix(line, "metrics: ") {
-		return false
-	}
-	_, shown := p.shown.LoadOrStore(line, true)
-	return shown
+	return false
 }
 
 // pipeText formats the step for a pipe.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/run"
+	"spillway/internal/sut"
 )
 
 func TestProgress_oneLinePerStepInPipe(t *testing.T) {
@@ -15,15 +16,15 @@ func TestProgress_oneLinePerStepInPipe(t *testing.T) {
 	p := NewPanel(PanelOptions{Out: &out})
 	for i := range 2 {
 		p.BeginStep(fmt.Sprintf("run %d of 2: a\x1b[2J", i+1), i, 2, time.Duration(2-i)*40*time.Second)
-		fmt.Fprintln(p, "provision: a virtual host")
-		fmt.Fprintln(p, "fault: postgres.stop begins at 1.0s")
-		fmt.Fprintln(p, "backlog: 500 confirmed, starting the consumers")
-		fmt.Fprintln(p, "drain: skipped, because the load phase already decided the result")
-		fmt.Fprintln(p, "warning: the same in each run")
-		fmt.Fprintln(p, "note: so is this")
+		p.Log(sut.Routine, "provision: a virtual host")
+		p.Log(sut.FaultChange, "fault: postgres.stop begins at 1.0s")
+		p.Log(sut.Routine, "backlog: 500 confirmed, starting the consumers")
+		p.Log(sut.Routine, "drain: skipped, because the load phase already decided the result")
+		p.Log(sut.Notice, "warning: the same in each run")
+		p.Log(sut.Notice, "note: so is this")
 		p.Show(run.Progress{Phase: "load"})
 	}
-	fmt.Fprintln(p, "backlog: the service is not ready again")
+	p.Log(sut.Notice, "backlog: the service is not ready again")
 	p.Close()
 	lines := strings.Split(out.String(), "\n")
 	if len(lines) != 6 || !strings.HasSuffix(lines[0], " (about 1m20s left in total)") || lines[1] != "warning: the same in each run" || lines[2] != "note: so is this" ||

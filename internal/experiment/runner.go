@@ -179,7 +179,7 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 
 	options := run.Options{
 		Profile: p, Servers: rn.Servers, RunID: NewRunID(time.Now()), Dir: dir, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
-		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.Files, Log: rn.Panel, Progress: rn.Panel.Show,
+		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.Files, Log: rn.Panel.Log, Progress: rn.Panel.Show,
 		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.PairSeed, IsGatePair: rn.isGatePair,
 		Ignoring: rn.ignoring, Checkout: rn.Checkout, KeepValues: rn.KeepValues, BacklogRate: rn.Ceiling.MaxRate,
 	}

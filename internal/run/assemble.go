@@ -40,6 +40,7 @@ type assembly struct {
 	leader    *instances.Lead // coordinates the other instances; nil in a single-instance run
 	tracker   *stages.Tracker // nil with Options.Unobserved, as are meter and recorder
 	meter     *utilization.Meter
+	memory    *utilization.BrokerMemory // nil unless the profile needs the broker's memory
 	recorder  *recorder.Recorder
 	classes   *classes.Set // nil without load.classes
 
@@ -113,7 +114,7 @@ func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
 		Run: r.id, Dir: r.opts.Dir, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Classes: r.classes, Observed: r.observed, ReviseSeries: r.startedSystem.Polled,
 		Endpoint: r.opts.Metrics, Prometheus: r.opts.Servers.Prometheus, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
-		Logf: (&sut.Env{Log: r.Log}).Logf, // the endpoint keeps it, and r.Logf would keep the whole run
+		Logf: r.Log.Printer(sut.Notice), LogFault: r.Log.Printer(sut.FaultChange), // the endpoint keeps Logf, and r.Logf would keep the whole run
 	}
 
 	if r.opts.Page != nil { // a nil pointer would make a non-nil interface
@@ -263,6 +264,6 @@ func (r *run) addTraces() error {
 		Message: func(seq int64, due time.Duration) broker.Message { return r.load.Message(seq, due) }, // the load is created after its observers
 	}))
 
-	r.Logf("traces: exporting 1 in %d messages, plus the slowest, parked and lost ones, to %v", t.Every, t.To)
+	r.Stepf("traces: exporting 1 in %d messages, plus the slowest, parked and lost ones, to %v", t.Every, t.To)
 	return nil
 }

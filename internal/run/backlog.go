@@ -80,11 +80,11 @@ func (r *run) fillBacklog(offerCtx, sendCtx context.Context) {
 		return
 	}
 
-	r.Logf("backlog: publishing %d messages", r.Profile.Load.TotalBacklog())
+	r.Stepf("backlog: publishing %d messages", r.Profile.Load.TotalBacklog())
 	r.monitor.EnterPhase(lifecycle.PhaseWarmup)
 	b.offered, b.confirmed = r.load.Fill(offerCtx, sendCtx)
 	b.filledAt = r.clock.Now()
-	r.Logf("backlog: %d messages confirmed, starting the consumers", b.confirmed)
+	r.Stepf("backlog: %d messages confirmed, starting the consumers", b.confirmed)
 	close(b.released)
 
 	if b.resume != nil {

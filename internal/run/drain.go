@@ -36,7 +36,7 @@ func (r *run) drain(ctx context.Context) bool {
 	}
 
 	if r.shortened.Load() != nil || (r.opts.SkipDrain != nil && r.opts.SkipDrain(r.dir)) {
-		r.Logf("drain: skipped, because the load phase already decided the result")
+		r.Stepf("drain: skipped, because the load phase already decided the result")
 		return false
 	}
 
@@ -65,15 +65,15 @@ func (r *run) awaitDrained(ctx context.Context, d *drainer, step string) bool {
 			r.Logf("%s: the queues are empty, but no result was reported for %d messages", step, silent)
 		}
 	default:
-		reason := fmt.Sprintf("timed out after %v", d.watch.deadline()-d.watch.start)
+		logf, reason := r.Log.Printer(sut.DrainTimeout), fmt.Sprintf("timed out after %v", d.watch.deadline()-d.watch.start)
 		if r.workersExited.Load() {
-			reason = "all workers have exited"
+			logf, reason = r.Logf, "all workers have exited"
 		}
 		if v.Unresolved() == 0 {
-			r.Logf("%s: %s: every message has a result, but the broker still holds some, such as unacked ones", step, reason)
+			logf("%s: %s: every message has a result, but the broker still holds some, such as unacked ones", step, reason)
 			break
 		}
-		r.Logf("%s: %s: %d messages in the work queue, %d unacked, %d in retry tiers, %d unconfirmed", step, reason, v.Backlog, v.Held, v.RetryDebt, v.Pending)
+		logf("%s: %s: %d messages in the work queue, %d unacked, %d in retry tiers, %d unconfirmed", step, reason, v.Backlog, v.Held, v.RetryDebt, v.Pending)
 	}
 
 	return r.Drain.Completed

@@ -86,6 +86,9 @@ func (r *run) execute(ctx context.Context) error {
 		r.redriveParked(aliveCtx, hardStopCtx)
 	}
 
+	if r.memory != nil { // a slow broker must answer the last reading while it still has its consumers
+		r.memory.Finish(hardStopCtx)
+	}
 	r.backlog.stopWatching(hardStopCtx)
 	r.system.Stopping(hardStopCtx, &r.Facts)
 	r.Interrupted = ctx.Err() != nil // checked this late because an interrupt may also arrive during the drain

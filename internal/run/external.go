@@ -45,7 +45,7 @@ func adaptProfile(o *Options) error {
 		return sut.Errorf("%w", err)
 	}
 	if adapted != o.Profile {
-		fmt.Fprintln(o.Log, "note:", profile.ResetNote)
+		o.Log(sut.Notice, "note: "+profile.ResetNote)
 	}
 	o.Profile = adapted
 	return nil

@@ -10,7 +10,6 @@ package run
 import (
 	"context"
 	"errors"
-	"io"
 	"time"
 
 	"spillway/internal/analysis/advice"
@@ -114,7 +113,7 @@ type Options struct {
 	// UntilHealed ends the load as soon as all faults are healed. With CatchUp, it goes on until the consumers have
 	// applied more messages than were offered by then.
 	UntilHealed, CatchUp bool
-	Log                  io.Writer // receives one line per step
+	Log                  sut.Log
 	Progress             func(Progress)
 	// SkipDrain, if not nil, is called when the load has ended and the time series file in dir is
 	// up to date. If it returns true, the backlog stays in the queues and is counted there.

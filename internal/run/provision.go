@@ -20,7 +20,7 @@ func (srv *servers) provision(ctx context.Context) error {
 	if srv.opts.Keep == KeepAll && !srv.opts.Servers.Persistent {
 		srv.Logf("--keep has no effect on servers that stop with the run; to inspect the queues and tables, run `spillway stack up --detach` first")
 	}
-	srv.Logf("provision: %s and %s", srv.describeQueues(), srv.describeSchema())
+	srv.Stepf("provision: %s and %s", srv.describeQueues(), srv.describeSchema())
 
 	if err := srv.startWatchdog(); err != nil {
 		return err

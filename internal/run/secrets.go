@@ -14,6 +14,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/secret"
 	"spillway/internal/stack"
+	"spillway/internal/sut"
 	"spillway/internal/sut/process"
 )
 
@@ -43,7 +44,8 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 		o.Labels[name] = secrets.Redact(value)
 	}
 
-	o.Log = secrets.Messages(o.Log)
+	log := o.Log
+	o.Log = func(kind sut.LineKind, line string) { log(kind, secrets.Redact(line)) }
 	return secret.NewContext(ctx, secrets), secrets
 }
 

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/sut"
 	"spillway/internal/testutil/must"
 )
 
@@ -32,7 +33,8 @@ func (leakyStack) CopyLogs(dir string, _ map[string]string) error {
 func TestRun_masksSecrets(t *testing.T) {
 	t.Parallel()
 	var progress strings.Builder
-	o := &Options{Profile: profileWith(t, plainLoad), Dir: t.TempDir(), Log: &progress, Servers: Servers{Control: leakyStack{}}}
+	log := func(_ sut.LineKind, line string) { progress.WriteString(line) }
+	o := &Options{Profile: profileWith(t, plainLoad), Dir: t.TempDir(), Log: log, Servers: Servers{Control: leakyStack{}}}
 	o.Servers.Broker.Password = "hunter2"
 	r := &run{servers: servers{opts: o}, outputDir: outputDir{dir: o.Dir}}
 	_, r.secrets = collectSecrets(t.Context(), o)

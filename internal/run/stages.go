@@ -65,7 +65,8 @@ func (r *run) addMeter() {
 	r.parts = append(r.parts, r.meter)
 	needsMemory := len(r.Profile.Topology.Queues) > 0 || result.NamesBrokerMemory(r.Profile)
 	if b, ok := r.Broker.(admin.Metered); ok && needsMemory {
-		r.parts = append(r.parts, utilization.NewBrokerMemory(b.Memory, r.Profile.Load.Duration))
+		r.memory = utilization.NewBrokerMemory(b.Memory, r.Profile.Load.Duration)
+		r.parts = append(r.parts, r.memory)
 	}
 	r.addServerUsage()
 }

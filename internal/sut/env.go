@@ -36,7 +36,7 @@ type Env struct {
 	Checkout   *process.Checkout // see run.Options
 	AllowHosts []string          // non-loopback hosts that may receive load
 	Unobserved bool              // ledger, recorders and metrics are disabled
-	Log        io.Writer
+	Log        Log
 	Redact     func(text string) string // masks secrets
 	// DatabaseLog opens what the stack's PostgreSQL has logged during the run.
 	DatabaseLog func() (io.ReadCloser, error)
@@ -73,9 +73,6 @@ type Env struct {
 	Namespace     admin.Namespace // the run's resources on the broker
 	DeclaredAt    time.Time       // when the queues were declared
 }
-
-// Logf writes one line of progress.
-func (e *Env) Logf(format string, args ...any) { fmt.Fprintf(e.Log, format+"\n", args...) }
 
 // RunAddress returns the broker's address, dialling through the fault proxy if there is one.
 func (e *Env) RunAddress() drivers.Address {

@@ -153,7 +153,7 @@ func (r *Runner) runOptions(job drill.Job, dir string, files traffic.Files) run.
 	options := run.Options{
 		Profile: job.Profile, Servers: r.servers.current, RunID: experiment.NewRunID(time.Now()), Dir: dir,
 		Version: buildinfo.Version(), Revision: buildinfo.Revision(), Keep: run.KeepNone, AllowHosts: r.options.Servers.AllowHosts,
-		Files: files, Checkout: r.options.Checkout, Log: r.options.Panel, Progress: r.options.Panel.Show, DefaultDrain: r.DefaultDrain,
+		Files: files, Checkout: r.options.Checkout, Log: r.options.Panel.Log, Progress: r.options.Panel.Show, DefaultDrain: r.DefaultDrain,
 		AwaitProgress: r.DefaultDrain,
 		Pairing:       job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Effects: job.Effects, Outputs: job.Outputs, Drill: job.Nested,
 		JobLimit: job.JobLimit,

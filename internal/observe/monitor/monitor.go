@@ -68,6 +68,7 @@ type Config struct {
 	Page     livefeed.Page  // nil without a live page
 	Progress func(Progress) // called once a second; may be nil
 	Logf     func(format string, args ...any)
+	LogFault func(format string, args ...any)
 }
 
 // Messages is the part of the ledger that the Monitor uses.
@@ -165,10 +166,10 @@ func (m *Monitor) FaultChanged(kind, class string, active bool, at time.Duration
 		m.cfg.Page.Fault(kind, class, active, at.Seconds())
 	}
 	if active {
-		m.cfg.Logf("fault: %s started at %.1fs", result.FaultName(kind, class), at.Seconds())
+		m.cfg.LogFault("fault: %s started at %.1fs", result.FaultName(kind, class), at.Seconds())
 		return
 	}
-	m.cfg.Logf("fault: %s healed at %.1fs", result.FaultName(kind, class), at.Seconds())
+	m.cfg.LogFault("fault: %s healed at %.1fs", result.FaultName(kind, class), at.Seconds())
 }
 
 // ObserveServers records what the servers have used in the last second.

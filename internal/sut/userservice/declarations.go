@@ -59,9 +59,9 @@ func (ln *launcher) startDeclaring(ctx context.Context, c process.Config) (*proc
 		return nil, fmt.Errorf("broker: %w", err)
 	}
 	ln.DeclaredAt = time.Now()
-	ln.Logf("service: declared %s", d.summary())
+	ln.Stepf("service: declared %s", d.summary())
 	if d.path.Found { // the run has found the work queue by its route, not by its name
-		ln.Logf("service: its work queue is %q (service.queue: %s)", ln.Plan.Work, topology.AutoQueue)
+		ln.Stepf("service: its work queue is %q (service.queue: %s)", ln.Plan.Work, topology.AutoQueue)
 	}
 	return s, nil
 }

@@ -94,7 +94,7 @@ func (ln *launcher) startHosted(ctx context.Context, c process.Config) (*process
 			break
 		}
 		lastProvided = providedText[what]
-		ln.Logf("service: %v; starting it again %s", err, lastProvided)
+		ln.Stepf("service: %v; starting it again %s", err, lastProvided)
 		if err := hosting.Provide(ctx, what); err != nil {
 			return nil, fmt.Errorf("%w; broker: %w", firstErr, err)
 		}

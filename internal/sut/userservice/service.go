@@ -71,7 +71,7 @@ func (svc *service) start(ctx context.Context) (err error) {
 	c.Exited = alive.exited
 	c.AwaitOpenPolls = svc.proxies.awaitOpenPolls
 	if svc.Plan.InUse {
-		svc.Logf("service: already running, consuming %s", profile.Printable(p.Queue))
+		svc.Stepf("service: already running, consuming %s", profile.Printable(p.Queue))
 	} else if err := svc.setup.prepareStart(ctx, &c); err != nil {
 		return ln.explainRefusal(err)
 	}
@@ -91,7 +91,7 @@ func (svc *service) start(ctx context.Context) (err error) {
 
 // pause stops the service, which has declared its queues and tables by this point.
 func (svc *service) pause(ctx context.Context) (func(context.Context) error, error) {
-	svc.Logf("backlog: stopping the service")
+	svc.Stepf("backlog: stopping the service")
 	resume := svc.processes.Pause(ctx)
 	if _, err := svc.Namespace.Depth(ctx, svc.Plan.Work); err != nil && ctx.Err() == nil {
 		return nil, sut.Errorf("load.backlog: queue %q disappeared when the service stopped: %w; declare it durable and without auto-delete", svc.Plan.Work, err)

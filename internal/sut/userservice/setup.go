@@ -46,7 +46,7 @@ func (su *setup) prepareStart(ctx context.Context, c *process.Config) error {
 			return sut.Errorf("%w", err)
 		}
 	}
-	su.Logf("service: starting %d of %s", c.Count, filepath.Base(c.Command[0]))
+	su.Stepf("service: starting %d of %s", c.Count, filepath.Base(c.Command[0]))
 	return nil
 }
 
@@ -90,7 +90,7 @@ func (su *setup) runSetupCommand(ctx context.Context, c *process.Config) error {
 	if len(command) == 0 {
 		return nil
 	}
-	su.Logf("setup.command: %s", filepath.Base(command[0]))
+	su.Stepf("setup.command: %s", filepath.Base(command[0]))
 	if err := (process.Setup{Command: command, Env: c.Env, Variables: c.Variables, Dir: c.Dir, Timeout: process.SetupTimeout, Checkout: c.Checkout}).Run(ctx); err != nil {
 		return sut.Errorf("%w", err)
 	}

@@ -79,7 +79,7 @@ func (ln *launcher) readiness(alive *liveness) (func(ctx context.Context) error,
 	p := &ln.Profile.Service
 	if p.Ready == profile.ReadyConsumers && ln.Profile.Broker == profile.BrokerSQS {
 		warn := sync.OnceFunc(func() {
-			ln.Logf("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
+			ln.Stepf("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
 		})
 		return func(context.Context) error {
 			if polled, ok := ln.proxies.counter.(admin.Polled); ok {

@@ -108,7 +108,11 @@ insert into aggregate_state (id, version) select distinct id, 0 from unnest($1::
 //
 // Aggregates are locked before the ids, and `reached` holds their newest versions. Several versions
 // of one aggregate in a batch are applied in sequence. Admitted events are claimed; of those, stale
-// ones (`late`) are ignored, and the rest (`fresh`) update the stock as usual.
+// ones (`late`) are ignored, and the rest (`fresh`) update the stock as usual, in sqlMoveStock, which also defines `verdict`.
+//
+// `place` is an event's position in the batch, and `nth` orders the events as they are applied. `ahead` numbers an
+// aggregate's new versions from 1, so a version above `reached + ahead` follows a gap: at version 2, of 3, 4 and 6,
+// only 6 is early. An event is stale if its version was reached before the batch, or by an earlier event in it.
 const sqlApplyBatchInOrder = `
 with recursive message as (
     select * from unnest($1::uuid[], $2::bigint[], $3::int[], $4::text[], $5::int[], $6::boolean[], $7::uuid[], $8::text[],
@@ -118,7 +122,8 @@ with recursive message as (
     select id as order_id, version as reached from aggregate_state where id in (select order_id from message) order by id for no key update
 ), placed as (
     select *, case when $13 then place else version end as nth,
-           row_number() over (partition by order_id, version > reached order by version) as ahead
+           dense_rank() over (partition by order_id, version > reached order by version) as ahead,
+           not $13 and (version <= reached or place > min(place) over (partition by order_id, version)) as stale
       from message join reached using (order_id)
 ), early as (
     select place, reached from placed where $12 and version > reached + ahead
@@ -129,11 +134,11 @@ with recursive message as (
 ), taken as (
     select * from placed where id in (select message_id from claim)
 ), late as (
-    select * from taken where version <= reached and not $13
+    select * from taken where stale
 ), ignored as (
     insert into effect_log (seq, instance, message_id, kind, sku, count) select seq, instance, id, 'ignored', sku, count from late
 ), fresh as (
-    select * from taken where version > reached or $13
+    select * from taken where not stale
 ), advance as (
     update aggregate_state a
        set before = a.version, version = last.version
@@ -158,8 +163,8 @@ func (f *flight) applyInOrder(conn *pgx.Conn, calls []*call) ([]outcome, error) 
 	pipeline.Queue(sqlEnsureAggregates, column{calls, func(c *call) any { return orderOf{c} }})
 
 	versions := column{calls, func(c *call) any { return versionOf{c} }}
-	arguments := append(arguments(calls), versions, f.order == Gapless, f.order == AsTheyCome)
-	pipeline.Queue(sqlApplyBatchInOrder, arguments...).QueryRow(func(row pgx.Row) error {
+	args := append(arguments(calls), versions, f.order == Gapless, f.order == AsTheyCome)
+	pipeline.Queue(sqlApplyBatchInOrder, args...).QueryRow(func(row pgx.Row) error {
 		return row.Scan(&applied, &refused, &ignored, &early, &currentVersions)
 	})
 

@@ -125,6 +125,19 @@ func TestVersionsOfOneBatchFollowEachOther(t *testing.T) {
 	}
 }
 
+func TestBatch_secondEventOfAVersionIsIgnoredAndFillsNoGap(t *testing.T) {
+	t.Parallel()
+	again := version(1, 99) // for another id
+	again.Version = 1
+	b, _ := setupBatch(t, plenty, BatchOptions{Size: 3, Linger: long, Lanes: 1, Order: Gapless})
+	got := b.together(version(1, 1), again, version(1, 3))
+	b.wantResults(got, event.Applied, event.Ignored)
+	if _, isEarly := errors.AsType[*GapError](got[2].err); !isEarly {
+		t.Errorf("version 3 after 1 and 1 gave %v, %v", got[2].result, got[2].err)
+	}
+	b.wantBreaches()
+}
+
 // Many events of a few orders arrive concurrently, in any order and each twice, from one caller per
 // connection. Under any interleaving, states only advance, nothing deadlocks, and Gapless skips
 // nothing.

@@ -42,16 +42,21 @@ func (r *run) audit() {
 
 	r.env = r.environment() // between the two reads, so that messages moving between queues have more time to arrive
 	r.system.ReadQueues(ctx, &r.Facts, truth)
+	r.reconcile(truth)
+	r.parts = append(r.parts, &brokerReport{broker: r.Broker, profile: r.Profile}) // it only reports, after all others
+	r.phases = append(r.phases, phase(lifecycle.PhaseAudit, start, r.clock.Now()))
+}
+
+// reconcile compares what the servers hold with the ledger, and records the facts by which the run is judged.
+func (r *run) reconcile(truth *account.Truth) {
 	r.Account = r.ledger.Account(truth)
 	r.Expect = &r.Profile.Expect
 	if r.opts.Drill {
 		r.Expect = validate.DrillExpect(r.Profile.Expect, &r.Account)
 	}
 
-	r.parts = append(r.parts, &brokerReport{broker: r.Broker, profile: r.Profile})
 	r.Exceptions = r.ledger.Exceptions(truth, r.Account)
 	r.unhandled = validate.Unhandled{Messages: r.findUnhandled(truth), Quantile: r.handledQuantile}
-	r.phases = append(r.phases, phase(lifecycle.PhaseAudit, start, r.clock.Now()))
 }
 
 // queuesAtEnd returns the queues that hold the parked and queued messages, or nil if they are
@@ -59,7 +64,8 @@ func (r *run) audit() {
 func (r *run) queuesAtEnd() []result.QueueAtEnd {
 	a := &r.Account
 	counts := a.Queues
-	if r.Plan.InUse && a.Queued == 0 && a.Parked > 0 { // for a running service, only the parking queue is known
+	isRunningService := r.Plan.InUse // only its parking queue is known, which is the whole answer if nothing is queued
+	if isRunningService && a.Queued == 0 && a.Parked > 0 {
 		counts = []account.QueueCount{{Name: r.Plan.Parking, Role: account.InParking, Messages: a.Parked}}
 	}
 

@@ -34,6 +34,9 @@ type outputDir struct {
 	owned      owned.Dir // the results directory
 }
 
+// isStaged reports whether the run writes into the staging directory, because an earlier result is still there.
+func (r *run) isStaged() bool { return r.dir != "" && r.dir != r.opts.Dir }
+
 // makeDir creates the results directory and checks that it is writable. An earlier run's files stay
 // until this run has a result (see replaceEarlier). It fails if the run would replace a user's work.
 func (r *run) makeDir(ctx context.Context) (err error) {
@@ -47,7 +50,7 @@ func (r *run) makeDir(ctx context.Context) (err error) {
 		return err
 	}
 	if err := checkReplaceable(r.owned, profile.Marshal(r.opts.Profile)); err != nil {
-		return sut.Errorf("%w with -o", err)
+		return sut.Errorf("%w with -o", err) // err ends with the advice to choose another directory
 	}
 
 	if isResult(filepath.Join(r.opts.Dir, result.FileResult)) {
@@ -67,13 +70,13 @@ func (r *run) takeOver() error {
 	if err := r.owned.BackUp(names...); err != nil {
 		return err
 	}
-	r.owned.Forget(names...)
+	r.owned.Forget(names...) // their checksums, so that the files of a killed run do not seem edited
 	return nil
 }
 
 // recordFiles notes the run's files, once they are complete, so that a later run can tell whether they were edited.
 func (r *run) recordFiles() {
-	if r.dir != "" && r.dir == r.opts.Dir {
+	if r.dir != "" && !r.isStaged() {
 		r.owned.Record(runFiles(r.dir)...)
 	}
 }
@@ -169,7 +172,7 @@ func remedy(dir string, err error) string {
 // replaceEarlier moves this run's files from the staging directory over those of the earlier
 // result. It does nothing if there was no earlier result.
 func (r *run) replaceEarlier() error {
-	if r.dir == r.opts.Dir {
+	if !r.isStaged() {
 		return nil
 	}
 
@@ -238,7 +241,7 @@ func moveFiles(from, to string) error {
 // run created it and it is empty. Logs of the user's service stay until the next result, because
 // they may explain the failure.
 func (r *run) discardDir() {
-	if r.dir != "" && r.dir != r.opts.Dir {
+	if r.isStaged() {
 		entries, _ := os.ReadDir(r.dir) // may not exist yet
 		for _, entry := range entries {
 			if !isServiceLog(entry) {
@@ -249,7 +252,7 @@ func (r *run) discardDir() {
 	}
 
 	if r.createdDir {
-		for _, name := range []string{result.FileSeries, result.FileReceipts, result.DirLatency} {
+		for _, name := range []string{result.FileSeries, result.FileReceipts, result.DirLatency} { // what a run writes before it has a result
 			_ = os.RemoveAll(filepath.Join(r.opts.Dir, name)) // best effort
 		}
 		_ = os.Remove(r.opts.Dir) // fails unless empty

@@ -179,7 +179,7 @@ func (p pairedRuns) capacityCheck() Check {
 		d.evidence = suspected
 		d.isMeasured = true    // a quieter machine would decide it
 		d.amount = math.Inf(1) // it has no unit, so only a trailer with a percentage covers it
-		d.isClearLoss = isMeasuredLoss(median, slices.Min(losses), maxCapacityLoss, len(pairs))
+		d.isClearLoss = isClearLoss(median, slices.Min(losses), maxCapacityLoss, len(pairs))
 		d.share = max(median, fastestLoss)
 		check.Reason = "may be " + percentText(d.share) + " lower, as " + check.Reason
 	case !slices.ContainsFunc(pairs, func(p drainedPair) bool { return !p.isBaseNoisy }):

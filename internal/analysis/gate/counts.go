@@ -204,7 +204,7 @@ func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
 func (c *Check) markNoisy(pairs int) {
 	c.Status = Noisy
 	c.Reason = fmt.Sprintf("too noisy in %d pairs", pairs)
-	c.Final = !c.hasMeasuredLoss()
+	c.Final = !c.hasClearLoss()
 	if !c.Final {
 		c.Status = Undecided
 		c.Reason = c.regressionText() + ", but " + c.Reason

@@ -7,19 +7,21 @@ import (
 	"spillway/internal/analysis/compare"
 )
 
-// This file says when a regression that is not proven has still been measured too clearly to be merged.
+// A clear loss is a regression that is not proven, but too large or too consistent to be merged. It blocks a change
+// even if Report.UndecidedPasses is set.
 
-// minLossPairs is the number of pairs from which it counts that all of them exceed a limit.
+// minLossPairs is how many pairs it takes before their agreement counts.
 const minLossPairs = 3
 
-// isMeasuredLoss is the rule for a metric and for the capacity. least is the smallest regression of the pairs.
-func isMeasuredLoss(median, least, limit float64, pairs int) bool {
+// isClearLoss reports whether the median regression is over twice the limit, or every pair exceeds the limit. least is
+// the smallest regression of the pairs. The rule is the same for a metric and for the capacity.
+func isClearLoss(median, least, limit float64, pairs int) bool {
 	return median > 2*limit || (pairs >= minLossPairs && least > limit)
 }
 
-// hasMeasuredLoss applies isMeasuredLoss to a metric.
-func (c *Check) hasMeasuredLoss() bool {
-	return c.hasData() && isMeasuredLoss(c.Worse, c.leastWorse(), c.Allowed, len(c.Row.Ratios))
+// hasClearLoss applies isClearLoss to a metric.
+func (c *Check) hasClearLoss() bool {
+	return c.hasData() && isClearLoss(c.Worse, c.leastWorse(), c.Allowed, len(c.Row.Ratios))
 }
 
 // leastWorse returns the smallest regression of a metric's pairs, in the unit of Worse. It is 0 without pairs.
@@ -36,15 +38,16 @@ func (c *Check) leastWorse() float64 {
 	}
 }
 
-// isUnprovenLoss reports whether the check is undecided, and yet blocks the change with Report.UndecidedPasses too.
+// isUnprovenLoss reports whether the check is undecided, but has a clear loss.
 func isUnprovenLoss(c Check) bool {
 	return c.Status == Undecided && c.difference != nil && c.difference.isClearLoss
 }
 
-// minNoise is the least noise of a measured loss, since a few pairs may agree by chance.
+// minNoise is the least noise of a clear loss, since a few pairs may agree by chance.
 const minNoise = 0.04
 
-// noiseOf returns how far the median of a row's pairs may be off. Row.Noise is that of defaultPairs or more.
+// noiseOf returns how far the median of a row's pairs may be off. Row.Noise is that of defaultPairs or more, and grows
+// with the square root for fewer.
 func noiseOf(row *compare.Row) float64 {
 	return max(minNoise, row.Noise*math.Sqrt(max(1, defaultPairs/float64(len(row.ValuesA)))))
 }

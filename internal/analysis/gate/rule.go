@@ -14,7 +14,7 @@ type difference struct {
 	amount   float64 // for a metric, its size in the metric's unit
 	// isMeasured is set for a metric or a threshold, which needs valid runs. Other differences count in any run.
 	isMeasured  bool
-	isClearLoss bool    // see isMeasuredLoss
+	isClearLoss bool    // see isClearLoss
 	noise       float64 // for the capacity, see noiseOf
 }
 
@@ -108,7 +108,7 @@ func withDifferences(checks []Check, skipped float64) []Check {
 		if hasData {
 			d.share = c.relativeAmount(c.Worse)
 			d.amount = c.absoluteAmount(c.Worse)
-			d.isClearLoss = c.hasMeasuredLoss()
+			d.isClearLoss = c.hasClearLoss()
 		}
 		switch {
 		case hasData && c.isExplainedBy(skipped):

@@ -3,10 +3,10 @@
 //
 // All queue names of a run start with its scope, such as spillway-RUN. The work, parking and event
 // queues are real SQS queues. A retry tier, the queue in which a failed message waits for its next
-// attempt, exists only in the plan: a message published to it is sent to the work queue with the
-// tier's delay, and cannot be received until that has passed. The run's plan is stored in the tags
-// of the parking queue, so the scope is all that another process needs to use the queues. The
-// queues of a literal plan have no prefix, and an extra queue stores the plan.
+// attempt, exists only in the run's topology.Plan: a message published to it is sent to the work queue with the
+// tier's delay, and cannot be received until that has passed. That Plan is stored in the tags
+// of the parking queue, so the scope is all that another process needs to use the queues. On a
+// broker that belongs to a user's service, the queues have no prefix, and an extra queue stores the Plan.
 //
 // The driver adds the RabbitMQ semantics that SQS lacks:
 //
@@ -31,8 +31,8 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// SQS has no heartbeats, so a request of a publisher or a consumer times out after 1.5 of them. defaultHeartbeat is long
-// to allow for a slow server, whose responses are its only sign of life.
+// A request of a publisher or a consumer times out after 1.5 times the setting Heartbeat, although SQS sends no
+// heartbeats. The default is long to allow for a slow server, whose responses are its only sign of life.
 const defaultHeartbeat = 10 * time.Second
 
 // Config holds the SQS address, credentials and client settings. It has exactly one URI, sqs+https:// or sqs+http://.
@@ -64,11 +64,13 @@ func New(c Config) (*Driver, error) {
 	}
 	c.SetDefaults(defaultHeartbeat)
 	e, err := parseEndpoint(c.URIs[0])
-	if err == nil && e.scheme == schemeTLS {
-		e.tlsConfig, err = c.TLS.Load()
-	}
 	if err != nil {
 		return nil, fmt.Errorf("broker address: %w", err)
+	}
+	if e.scheme == schemeTLS {
+		if e.tlsConfig, err = c.TLS.Load(); err != nil {
+			return nil, err
+		}
 	}
 	e.key.ID, e.key.Secret = cmp.Or(c.Username, e.key.ID), cmp.Or(c.Password, e.key.Secret)
 	if c.CredentialsFile != "" {

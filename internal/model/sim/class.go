@@ -14,7 +14,7 @@ type class struct {
 	bulkhead    *bulkhead
 	level       int       // index of its priority in workQueue.levels
 	hasWork     bool      // Work is not zero
-	isSteady    bool      // see stretch.go
+	isSteady    bool      // its waits do not grow with the length of the load; see stretch.go
 	results     []*Result // those that count its messages: the total, and its own if there are classes
 	timing      *Timing
 	backlogLeft int64 // its unfinished messages of Config.Backlog
@@ -25,7 +25,8 @@ type class struct {
 func (s *simulation) addClasses() {
 	levels := priorityLevels(s.config.Classes)
 	if s.config.Broker.RedeliversFirst {
-		levels = slices.Insert(levels, 0, math.MaxInt)
+		const redeliveryPriority = math.MaxInt // above that of every class
+		levels = slices.Insert(levels, 0, redeliveryPriority)
 	}
 
 	for i := range s.config.Queues {
@@ -73,7 +74,8 @@ func (s *simulation) classOf(m message) *class { return &s.classes[s.unfinished.
 
 // finish records that a message was applied, refused or parked.
 func (s *simulation) finish(c *class, m message) {
-	if skipsDelays := c.isSteady || s.config.MaxDelay > 0; skipsDelays && m.attempt() > 1 { // samples miss its age
+	// If retry delays are shortened, a retried message may finish between two samples, so its age is recorded here.
+	if skipsDelays := c.isSteady || s.config.MaxDelay > 0; skipsDelays && m.attempt() > 1 {
 		for _, r := range c.results {
 			r.stepAt(s.now).observeAge(s.config.ageOf(c, s.now-s.unfinished.dueTime(m)))
 		}
@@ -91,6 +93,7 @@ func (s *simulation) finish(c *class, m message) {
 
 // sampleAges records the oldest age of each class, and of the total.
 func (s *simulation) sampleAges() {
+	inEndingStep := s.sampleAt - 1 // sampleAt itself belongs to the next step
 	for i := range s.classes {
 		c := &s.classes[i]
 		due, ok := s.unfinished.oldestDueTimeOf(i, &c.oldest)
@@ -98,13 +101,13 @@ func (s *simulation) sampleAges() {
 			due = s.sampleAt
 		}
 		for _, r := range c.results {
-			step := r.stepAt(s.sampleAt - 1)
+			step := r.stepAt(inEndingStep)
 			step.At = s.sampleAt
 			step.observeAge(s.config.ageOf(c, s.sampleAt-due))
 		}
 	}
 
 	if s.nextDue < s.sampleAt { // the next message is due, but not yet queued
-		s.out.stepAt(s.sampleAt - 1).observeAge(s.config.ageOf(s.nextClass(), s.sampleAt-s.nextDue))
+		s.out.stepAt(inEndingStep).observeAge(s.config.ageOf(s.nextClass(), s.sampleAt-s.nextDue))
 	}
 }

@@ -56,7 +56,7 @@ type Window struct {
 	Start, End         time.Duration
 	LoadStart, LoadEnd time.Duration
 	RunEnd             time.Duration
-	Next               time.Duration // start of the next fault, or 0; a breach after it counts against that fault if this one was stable
+	Next               time.Duration // set by AnalyseAll: start of the next fault, or 0; a breach after it counts against that fault if this one was stable
 	Drained            bool          // nothing was unsettled at RunEnd, so a recovery just before it need not last for holdFor
 	MaxRate            float64       // attempts per second that the consumers cannot exceed; 0 if no such limit is known
 
@@ -68,7 +68,7 @@ type Storm struct {
 	BaselinePerSecond    float64       // arrivals per second before the fault or, if there were none, from its start
 	CapacityPerSecond    float64       // the run's maximum first-time effects in one second, at least the baseline
 	PeakReturnsPerSecond float64       // highest return rate of any bin
-	SmoothedPerSecond    float64       // the same over enough bins; see SmoothedPeak
+	SmoothedPerSecond    float64       // the same over as many bins as have minReturns returns; see SmoothedPeak
 	Synchronisation      float64       // peak bin / mean bin, from the first to the last return; 0 without returns
 	DebtMax              int           // maximum number of messages in tiers
 	AreaMessages         float64       // excess over capacity: sum over bins of (arrivals + returns - capacity) where positive
@@ -102,9 +102,11 @@ type Sample struct {
 // interval is a time range of a run.
 type interval struct{ from, until time.Duration }
 
-// AnalyseAll measures all fault windows of a run, and returns the storms in the same order. It
-// derives each window's Next itself. All are compared with the fault-free period before the first fault,
-// because the aftermath of one fault is no baseline for the others. If the first fault started with
+func (i interval) isEmpty() bool { return i.until <= i.from }
+
+// AnalyseAll measures all fault windows of a run, and returns the storms in the same order. All are
+// compared with the fault-free period before the first fault, because
+// the aftermath of one fault is no baseline for the others. If the first fault started with
 // the load, the period after its recovery is used.
 func AnalyseAll(s Series, windows []Window) []Storm {
 	out := make([]Storm, len(windows))
@@ -119,7 +121,7 @@ func AnalyseAll(s Series, windows []Window) []Storm {
 			w.lastFaultEnd = max(w.lastFaultEnd, other.End)
 		}
 		out[i] = s.analyse(w, faultFree)
-		if faultFree.from == faultFree.until && out[i].HasRecovered() {
+		if faultFree.isEmpty() && out[i].HasRecovered() {
 			faultFree = interval{w.End + out[i].Recovery, w.Next}
 		}
 	}

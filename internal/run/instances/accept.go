@@ -2,6 +2,7 @@ package instances
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -20,6 +21,9 @@ func (l *Lead) accept() {
 		slots <- struct{}{}
 		c, err := l.listener.Accept()
 		if err != nil {
+			if !errors.Is(err, net.ErrClosed) {
+				l.cfg.Logf("no further instance can join: %v", err)
+			}
 			return
 		}
 		go func() {

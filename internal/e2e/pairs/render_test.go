@@ -90,11 +90,12 @@ func checkDocument(t *testing.T, name, format, text string) {
 }
 
 // garbled matches what Go prints for a division by zero, a wrong verb, a nil value and a panic.
-var garbled = regexp.MustCompile(`.{0,80}(\bNaN\b|[+-]Inf\b|%!|<nil>|&lt;nil&gt;|goroutine \d+ \[).{0,80}`)
+var garbled = regexp.MustCompile(`\bNaN\b|[+-]Inf\b|%!|<nil>|&lt;nil&gt;|goroutine \d+ \[`)
 
 func checkText(t *testing.T, name, text string) {
 	t.Helper()
-	if found := garbled.FindString(text); found != "" {
-		t.Errorf("%s has %q", name, found)
+	const context = 80 // bytes; as part of the pattern, they would slow the search many times over
+	if at := garbled.FindStringIndex(text); at != nil {
+		t.Errorf("%s has %q", name, text[max(0, at[0]-context):min(len(text), at[1]+context)])
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/report/live"
 	"spillway/internal/run"
-	"spillway/internal/sut"
 )
 
 // Panel displays a run's progress: on a terminal as a few lines redrawn each second, in a pipe as
@@ -103,11 +103,11 @@ func (p *Panel) Write(line []byte) (int, error) {
 }
 
 // Log prints a run's log line above the panel, unless a series hides it. It never blocks.
-func (p *Panel) Log(kind sut.LineKind, line string) { p.PrefixedLog("")(kind, line) }
+func (p *Panel) Log(kind lifecycle.LineKind, line string) { p.PrefixedLog("")(kind, line) }
 
 // PrefixedLog returns the log for a run that runs beside others. It starts each line with prefix.
-func (p *Panel) PrefixedLog(prefix string) sut.Log {
-	return func(kind sut.LineKind, line string) {
+func (p *Panel) PrefixedLog(prefix string) lifecycle.Log {
+	return func(kind lifecycle.LineKind, line string) {
 		if p.admit(kind, line) {
 			p.enqueueLine(prefix + line + "\n")
 		}

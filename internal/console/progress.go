@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"spillway/internal/analysis/series"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/sut"
 	"spillway/internal/sys/notify"
 )
 
@@ -39,16 +39,16 @@ func (p *Panel) Reporter() series.Reporter {
 }
 
 // admit reports whether to show a run's log line. In a series, it remembers each notice, and admits it only once.
-func (p *Panel) admit(kind sut.LineKind, line string) bool {
+func (p *Panel) admit(kind lifecycle.LineKind, line string) bool {
 	switch {
 	case p.step.Load() == nil:
 		return true
-	case kind == sut.Notice:
+	case kind == lifecycle.Notice:
 		_, wasShown := p.shown.LoadOrStore(line, true)
 		return !wasShown
-	case kind == sut.FaultChange:
+	case kind == lifecycle.FaultChange:
 		return p.showFaults
-	case kind == sut.DrainTimeout:
+	case kind == lifecycle.DrainTimeout:
 		return !p.expectsBacklog.Load()
 	}
 	return false

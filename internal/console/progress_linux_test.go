@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/run"
 	"spillway/internal/secret"
-	"spillway/internal/sut"
 	"spillway/internal/testutil/must"
 )
 
@@ -112,8 +112,8 @@ func TestProgressBar_staysBelowWarningsAndIsErased(t *testing.T) {
 	p.BeginStep("run 3 of 4: 400 msg/s", 2, 4, -1)
 	const bar = `\[={8} {8}\] 50%  run 3 of 4: 400 msg/s`
 	terminal.await(t, bar)
-	p.Log(sut.Routine, "provision: a virtual host")
-	p.Log(sut.Notice, "warning: from a run")
+	p.Log(lifecycle.Routine, "provision: a virtual host")
+	p.Log(lifecycle.Notice, "warning: from a run")
 	p.Show(run.Progress{Phase: "load"})
 	terminal.await(t, "warning: from a run", bar)
 	stderr := o.Status.Above(terminal.slave)

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/run"
-	"spillway/internal/sut"
 )
 
 func TestProgress_oneLinePerStepInPipe(t *testing.T) {
@@ -16,15 +16,15 @@ func TestProgress_oneLinePerStepInPipe(t *testing.T) {
 	p := NewPanel(PanelOptions{Out: &out})
 	for i := range 2 {
 		p.BeginStep(fmt.Sprintf("run %d of 2: a\x1b[2J", i+1), i, 2, time.Duration(2-i)*40*time.Second)
-		p.Log(sut.Routine, "provision: a virtual host")
-		p.Log(sut.FaultChange, "fault: postgres.stop begins at 1.0s")
-		p.Log(sut.Routine, "backlog: 500 confirmed, starting the consumers")
-		p.Log(sut.Routine, "drain: skipped, because the load phase already decided the result")
-		p.Log(sut.Notice, "warning: the same in each run")
-		p.Log(sut.Notice, "note: so is this")
+		p.Log(lifecycle.Routine, "provision: a virtual host")
+		p.Log(lifecycle.FaultChange, "fault: postgres.stop begins at 1.0s")
+		p.Log(lifecycle.Routine, "backlog: 500 confirmed, starting the consumers")
+		p.Log(lifecycle.Routine, "drain: skipped, because the load phase already decided the result")
+		p.Log(lifecycle.Notice, "warning: the same in each run")
+		p.Log(lifecycle.Notice, "note: so is this")
 		p.Show(run.Progress{Phase: "load"})
 	}
-	p.Log(sut.Notice, "backlog: the service is not ready again")
+	p.Log(lifecycle.Notice, "backlog: the service is not ready again")
 	p.Close()
 	lines := strings.Split(out.String(), "\n")
 	if len(lines) != 6 || !strings.HasSuffix(lines[0], " (about 1m20s left in total)") || lines[1] != "warning: the same in each run" || lines[2] != "note: so is this" ||

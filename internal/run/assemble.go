@@ -114,7 +114,7 @@ func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
 		Run: r.id, Dir: r.opts.Dir, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Classes: r.classes, Observed: r.observed, ReviseSeries: r.startedSystem.Polled,
 		Endpoint: r.opts.Metrics, Prometheus: r.opts.Servers.Prometheus, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
-		Logf: r.Log.Printer(sut.Notice), LogFault: r.Log.Printer(sut.FaultChange), // the endpoint keeps Logf, and r.Logf would keep the whole run
+		Logf: r.Log.Printer(lifecycle.Notice), LogFault: r.Log.Printer(lifecycle.FaultChange), // the endpoint keeps Logf, and r.Logf would keep the whole run
 	}
 
 	if r.opts.Page != nil { // a nil pointer would make a non-nil interface

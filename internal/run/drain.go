@@ -65,7 +65,7 @@ func (r *run) awaitDrained(ctx context.Context, d *drainer, step string) bool {
 			r.Logf("%s: the queues are empty, but no result was reported for %d messages", step, silent)
 		}
 	default:
-		logf, reason := r.Log.Printer(sut.DrainTimeout), fmt.Sprintf("timed out after %v", d.watch.deadline()-d.watch.start)
+		logf, reason := r.Log.Printer(lifecycle.DrainTimeout), fmt.Sprintf("timed out after %v", d.watch.deadline()-d.watch.start)
 		if r.workersExited.Load() {
 			logf, reason = r.Logf, "all workers have exited"
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"spillway/internal/fault"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
 	"spillway/internal/run/instances"
 	"spillway/internal/stack"
@@ -45,7 +46,7 @@ func adaptProfile(o *Options) error {
 		return sut.Errorf("%w", err)
 	}
 	if adapted != o.Profile {
-		o.Log(sut.Notice, "note: "+profile.ResetNote)
+		o.Log(lifecycle.Notice, "note: "+profile.ResetNote)
 	}
 	o.Profile = adapted
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
 	"spillway/internal/stack"
 	"spillway/internal/sut"
@@ -20,7 +21,7 @@ func leaseServers(ctx context.Context, o *Options) (release func(), err error) {
 	}
 
 	user := stack.User{Name: fmt.Sprintf("%s (run %s, pid %d)", profile.Printable(o.Profile.Name), o.RunID, os.Getpid()), Exclusive: disruptsServer(o.Profile)}
-	release, err = o.Servers.Shared.Lease(ctx, user, func(ahead []stack.User) { o.Log(sut.Notice, describeWait(user, ahead)) })
+	release, err = o.Servers.Shared.Lease(ctx, user, func(ahead []stack.User) { o.Log(lifecycle.Notice, describeWait(user, ahead)) })
 	if err != nil {
 		return nil, sut.Errorf("wait for the running stack: %w", err)
 	}

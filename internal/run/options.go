@@ -16,6 +16,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/drivers"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/commits"
 	"spillway/internal/observe/completion"
 	"spillway/internal/observe/monitor"
@@ -113,7 +114,7 @@ type Options struct {
 	// UntilHealed ends the load as soon as all faults are healed. With CatchUp, it goes on until the consumers have
 	// applied more messages than were offered by then.
 	UntilHealed, CatchUp bool
-	Log                  sut.Log
+	Log                  lifecycle.Log
 	Progress             func(Progress)
 	// SkipDrain, if not nil, is called when the load has ended and the time series file in dir is
 	// up to date. If it returns true, the backlog stays in the queues and is counted there.

@@ -17,18 +17,18 @@ import (
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/model"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/sut"
 	"spillway/internal/testutil/must"
 	"spillway/internal/upgrade"
 )
 
 func runOnTestServers(t *testing.T, o Options) *result.Result {
 	t.Helper()
-	o.RunID, o.Dir, o.Log, o.Keep = strings.ToLower(rand.Text()), filepath.Join(t.TempDir(), "out"), func(sut.LineKind, string) {}, KeepNone
+	o.RunID, o.Dir, o.Log, o.Keep = strings.ToLower(rand.Text()), filepath.Join(t.TempDir(), "out"), func(lifecycle.LineKind, string) {}, KeepNone
 	o.Servers = Servers{Postgres: postgrestest.URI(t), Broker: drivers.Address{URIs: rabbittest.Config(t).URIs, Management: []string{os.Getenv(rabbittest.ManagementVariable)}}}
 	return must.Get(Run(t.Context(), o))(t)
 }

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
 	"spillway/internal/secret"
 	"spillway/internal/stack"
-	"spillway/internal/sut"
 	"spillway/internal/sut/process"
 )
 
@@ -45,7 +45,7 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 	}
 
 	log := o.Log
-	o.Log = func(kind sut.LineKind, line string) { log(kind, secrets.Redact(line)) }
+	o.Log = func(kind lifecycle.LineKind, line string) { log(kind, secrets.Redact(line)) }
 	return secret.NewContext(ctx, secrets), secrets
 }
 

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"spillway/internal/broker/redrive"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
-	"spillway/internal/sut"
 	"spillway/internal/testutil/must"
 )
 
@@ -33,7 +33,7 @@ func (leakyStack) CopyLogs(dir string, _ map[string]string) error {
 func TestRun_masksSecrets(t *testing.T) {
 	t.Parallel()
 	var progress strings.Builder
-	log := func(_ sut.LineKind, line string) { progress.WriteString(line) }
+	log := func(_ lifecycle.LineKind, line string) { progress.WriteString(line) }
 	o := &Options{Profile: profileWith(t, plainLoad), Dir: t.TempDir(), Log: log, Servers: Servers{Control: leakyStack{}}}
 	o.Servers.Broker.Password = "hunter2"
 	r := &run{servers: servers{opts: o}, outputDir: outputDir{dir: o.Dir}}

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/topology"
 	"spillway/internal/fault"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/commits"
 	"spillway/internal/observe/completion"
 	"spillway/internal/observe/publishes"
@@ -36,7 +37,7 @@ type Env struct {
 	Checkout   *process.Checkout // see run.Options
 	AllowHosts []string          // non-loopback hosts that may receive load
 	Unobserved bool              // ledger, recorders and metrics are disabled
-	Log        Log
+	Log        lifecycle.Log
 	Redact     func(text string) string // masks secrets
 	// DatabaseLog opens what the stack's PostgreSQL has logged during the run.
 	DatabaseLog func() (io.ReadCloser, error)
@@ -72,6 +73,14 @@ type Env struct {
 	Plan          *topology.Plan
 	Namespace     admin.Namespace // the run's resources on the broker
 	DeclaredAt    time.Time       // when the queues were declared
+}
+
+// Logf writes a notice.
+func (e *Env) Logf(format string, args ...any) { e.Log(lifecycle.Notice, fmt.Sprintf(format, args...)) }
+
+// Stepf writes a routine line.
+func (e *Env) Stepf(format string, args ...any) {
+	e.Log(lifecycle.Routine, fmt.Sprintf(format, args...))
 }
 
 // RunAddress returns the broker's address, dialling through the fault proxy if there is one.

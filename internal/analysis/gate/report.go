@@ -19,7 +19,7 @@ type Report struct {
 	BaseRevision string              // set by the caller with Revision: the commit of the baseline
 	AcceptedFor  []string            // why the checks with the status Accepted were accepted
 	// UndecidedPasses is set by the caller if a valid measurement with an unclear result may be merged. It never
-	// lets a measured loss through; see isClearLoss.
+	// lets a clear loss through; see isClearLoss.
 	UndecidedPasses bool
 
 	judgesCosts bool // see Gate.Counts

@@ -14,7 +14,7 @@ type difference struct {
 	amount   float64 // for a metric, its size in the metric's unit
 	// isMeasured is set for a metric or a threshold, which needs valid runs. Other differences count in any run.
 	isMeasured  bool
-	isClearLoss bool    // see isClearLoss
+	isClearLoss bool    // by the rule in loss.go
 	noise       float64 // for the capacity, see noiseOf
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -37,7 +38,7 @@ func TestAwaitInstances_stopsAtSecondExit(t *testing.T) {
 	must.Do(t, os.WriteFile(filepath.Join(dir, "ready"), nil, 0o600))
 
 	env := &sut.Env{Profile: &profile.Profile{Service: profile.UserService{Count: 2}}, Namespace: oneConsumer{}}
-	env.Log = func(sut.LineKind, string) {}
+	env.Log = func(lifecycle.LineKind, string) {}
 	err := (&service{Env: env, proxies: &proxies{}, processes: processes}).awaitInstances(t.Context())
 	if !errors.Is(err, sut.ErrInstanceExits) || exit.Code(err) != result.ExitInvalid {
 		t.Fatalf("%v, with exit code %d", err, exit.Code(err))

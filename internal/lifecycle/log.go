@@ -1,4 +1,4 @@
-package sut
+package lifecycle
 
 import "fmt"
 
@@ -20,9 +20,3 @@ const (
 func (l Log) Printer(kind LineKind) func(format string, args ...any) {
 	return func(format string, args ...any) { l(kind, fmt.Sprintf(format, args...)) }
 }
-
-// Logf writes a notice.
-func (e *Env) Logf(format string, args ...any) { e.Log(Notice, fmt.Sprintf(format, args...)) }
-
-// Stepf writes a routine line.
-func (e *Env) Stepf(format string, args ...any) { e.Log(Routine, fmt.Sprintf(format, args...)) }

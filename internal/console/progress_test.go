@@ -33,6 +33,20 @@ func TestProgress_oneLinePerStepInPipe(t *testing.T) {
 	}
 }
 
+func TestProgress_drainTimeoutIsShownUnlessBacklogIsExpected(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	p := NewPanel(PanelOptions{Out: &out})
+	p.BeginStep("run 1 of 2", 0, 2, -1)
+	p.Log(lifecycle.DrainTimeout, "drain: timed out after 1s")
+	p.ExpectBacklog()
+	p.Log(lifecycle.DrainTimeout, "drain: timed out after 2s")
+	p.Close()
+	if got, want := out.String(), "run 1 of 2\ndrain: timed out after 1s\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestProgressBar(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -138,6 +138,14 @@ func TestBatch_secondEventOfAVersionIsIgnoredAndFillsNoGap(t *testing.T) {
 	b.wantBreaches()
 }
 
+func TestBatch_newestOnlyIgnoresSecondEventOfAVersion(t *testing.T) {
+	t.Parallel()
+	again := version(1, 99) // for another id
+	again.Version = 1
+	b, _ := setupBatch(t, plenty, BatchOptions{Size: 3, Linger: long, Lanes: 1, Order: NewestOnly})
+	b.wantResults(b.together(version(1, 1), again, version(1, 3)), event.Applied, event.Ignored, event.Applied)
+}
+
 // Many events of a few orders arrive concurrently, in any order and each twice, from one caller per
 // connection. Under any interleaving, states only advance, nothing deadlocks, and Gapless skips
 // nothing.

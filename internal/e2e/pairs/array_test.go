@@ -141,7 +141,9 @@ func (r row) cover(isRefused func(profile set) bool) (refused []pair) {
 	}
 
 	// A refusal takes no time, and an answer does. If one feature is the cause, a single answer covers all pairs without it.
-	for _, s := range splits {
+	// A split by another feature may also be answered, but for fewer pairs.
+	largestFirst := func(a, b split) int { return len(b.without) - len(a.without) }
+	for _, s := range slices.SortedStableFunc(slices.Values(splits), largestFirst) {
 		if !isRefused(s.without.profile()) {
 			return s.with.cover(isRefused)
 		}

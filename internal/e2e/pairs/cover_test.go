@@ -87,17 +87,19 @@ func TestCover_answersEveryPairThatIsNotItselfRefused(t *testing.T) {
 func TestCover_needsFewAnswersIfOneFeatureIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, r := range coveringArray(splitByValidity(t)) {
-		answered := map[set]bool{}
-		r.cover(func(profile set) bool {
-			isRefused := profile.has(named("no-workers"))
-			if !isRefused {
-				answered[profile] = true
-			}
-			return isRefused
-		})
+		for _, f := range features {
+			answered := map[set]bool{}
+			r.cover(func(profile set) bool {
+				isRefused := profile.has(named(f.name))
+				if !isRefused {
+					answered[profile] = true
+				}
+				return isRefused
+			})
 
-		if len(answered) > 1 {
-			t.Errorf("%s takes %d answers, want one at most", r.profile(), len(answered))
+			if len(answered) > 1 {
+				t.Errorf("%s takes %d answers if %s is refused, want one at most", r.profile(), len(answered), f.name)
+			}
 		}
 	}
 }

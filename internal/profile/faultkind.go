@@ -136,7 +136,7 @@ type Evidence struct {
 // Evidence counters that several faults share.
 var (
 	evidenceTransient      = Evidence{Name: CounterTransientFailures, Doc: "attempts that failed with a transient database error"}
-	evidenceSilence        = Evidence{Name: CounterSilentSeconds, Doc: "time without a response to a publish (for database faults: without a completed handler call; calls to a stopped database fail immediately), counting gaps of 0.25 s or more"}
+	evidenceSilence        = Evidence{Name: CounterSilentSeconds, Doc: "time without a response to a publish (for database faults: without a completed database call; calls to a stopped database fail immediately), counting gaps of 0.25 s or more"}
 	evidenceReconnect      = Evidence{Name: CounterReconnects, Doc: "connections that were reopened"}
 	evidenceRedelivered    = Evidence{Name: CounterRedelivered, Doc: "redeliveries by the broker; not proof if the retry strategy requeues failed messages anyway"}
 	evidenceRounds         = Evidence{Name: CounterRounds, Doc: "times that a kill or close was performed", Informative: true}

@@ -2,6 +2,7 @@ package injector
 
 import (
 	"cmp"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +23,17 @@ type evidence struct {
 	copiesRefused atomic.Int64 // retry and parking publishes that were returned or nacked
 	confirms      responseGaps // gaps between the broker's responses to publishes
 	handlerCalls  responseGaps // gaps between finished handler calls, which wait for the database
+
+	// onlyDatabaseCalls keeps calls that end before they need the database out of handlerCalls. Simulated failures and malformed
+	// messages would otherwise hide that it is frozen.
+	onlyDatabaseCalls bool
+}
+
+// canTellDatabaseCalls reports whether a pause in the calls that need the database is due to the database. The calls of a user's
+// service have no database times, and the fault workers.fail may end every call before it gets there.
+func canTellDatabaseCalls(p *profile.Profile) bool {
+	failsCalls := func(f profile.Fault) bool { return f.Kind == profile.FaultWorkersFail }
+	return !p.Service.Configured() && !slices.ContainsFunc(p.Faults, failsCalls)
 }
 
 // Handled implements event.WorkObserver. It counts transient errors, and records when the call
@@ -31,7 +43,9 @@ func (e *evidence) Handled(h event.Handled) {
 		e.transient.Add(1)
 	}
 	e.handled.Add(1)
-	e.handlerCalls.observe(h.Finished)
+	if h.PoolWait+h.Database > 0 || !e.onlyDatabaseCalls {
+		e.handlerCalls.observe(h.Finished)
+	}
 }
 
 // Republished implements event.WorkObserver.

@@ -132,6 +132,7 @@ func New(c Config) *Runner {
 	}
 	width := c.stormBinWidth()
 	r := &Runner{Config: c, storm: storm.NewRecorder(width)}
+	r.evidence.onlyDatabaseCalls = canTellDatabaseCalls(c.Profile)
 	if c.Processes != nil {
 		r.service = c.Processes("")
 	}

@@ -28,7 +28,11 @@ func TestAWorkflowStopsASlowerServiceAlone(t *testing.T) { //nolint:paralleltest
 		for _, row := range []struct {
 			mean, verdict string
 			code          int
-		}{{"40ms", "PASS", 0}, {"60ms", "FAIL", 3}} {
+			runs          []string
+		}{
+			{"40ms", "PASS", 0, []string{"calibration", "a", "b"}},
+			{"60ms", "FAIL", 3, []string{"calibration"}}, // the simulation decides
+		} {
 			t.Run(service+" "+row.verdict, func(t *testing.T) {
 				r := newRunner(t, serviceProfile("40ms"), serviceProfile(row.mean))
 				r.env = append(r.env, ourCaches(t)...)
@@ -37,8 +41,9 @@ func TestAWorkflowStopsASlowerServiceAlone(t *testing.T) { //nolint:paralleltest
 				if summary, _ := os.ReadFile(r.summary); r.code != row.code || !strings.HasPrefix(string(summary), "**"+row.verdict) {
 					t.Errorf("exit %d, want %d and %s in the summary %q; log:\n%s", r.code, row.code, row.verdict, summary, r.log)
 				}
-				for _, name := range []string{"report.html", "a/01/result.json", "b/01/result.json"} {
-					must.Get(os.Stat(filepath.Join(r.artifacts, name)))(t)
+				must.Get(os.Stat(filepath.Join(r.artifacts, "report.html")))(t)
+				for _, dir := range row.runs {
+					must.Get(os.Stat(filepath.Join(r.artifacts, dir, "01", "result.json")))(t)
 				}
 			})
 		}

@@ -120,7 +120,7 @@ run_study() {
 		test_stack_up "$usual"
 		study_tests internal/e2e/generated . -cases "${N:-2000}" -first "$SEED"
 		study_tests internal/e2e/matrix TestProducers -whole -producers $(((${N:-2000} + 19) / 20)) -first "$SEED" ;;
-	growth) ## CPU time and memory at ten times the typical input: a few minutes (ONLY=messages)
+	growth) ## CPU time and memory at ten times the typical input: 15 minutes (ONLY=messages)
 		study_tests tools/lab/growth "/($ONLY)" -v -full ;;
 	kube) ## deploy/kubernetes on a small local cluster: 4 minutes (KUBERNETES=directory of its programs)
 		kube ;;

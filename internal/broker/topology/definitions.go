@@ -2,7 +2,6 @@ package topology
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -55,7 +54,7 @@ func FromDefinitions(text []byte, path Path) (*Plan, error) {
 		}
 	}
 	d.exemptEventQueue(path.Events)
-	p.Definitions, err = json.Marshal(d.items)
+	p.Definitions, err = d.marshal(len(text))
 	return p, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"slices"
@@ -74,7 +75,15 @@ func UsedParts(text []byte, queue string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(d.items)
+	return d.marshal(len(text))
+}
+
+// marshal returns the items as compact JSON with sorted keys. size is the expected length: a buffer that has to grow
+// to several megabytes allocates five times as much.
+func (d *definitions) marshal(size int) ([]byte, error) {
+	out := bytes.NewBuffer(make([]byte, 0, size))
+	err := jsonv2.MarshalWrite(out, d.items, json.DefaultOptionsV1())
+	return out.Bytes(), err
 }
 
 // readDefinitions parses the definitions of the virtual host that contains the work queue. An
@@ -113,7 +122,7 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 		delete(d.items, kindParameters)
 	}
 	d.dropDanglingBindings()
-	filtered, err := json.Marshal(d.items)
+	filtered, err := d.marshal(len(text))
 	if err == nil {
 		err = json.Unmarshal(filtered, d)
 	}

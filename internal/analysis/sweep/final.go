@@ -100,10 +100,6 @@ func (s *Series) runFinalPairs(ctx context.Context, report *Report) error {
 	return nil
 }
 
-func (s *Series) hasTime(needed time.Duration) bool {
-	return s.Budget == 0 || time.Since(s.start)+needed <= s.Budget
-}
-
 func contestedMetrics(report *Report) (metrics []compare.Metric) {
 	for _, o := range report.Contested() {
 		metrics = append(metrics, o.Metric())

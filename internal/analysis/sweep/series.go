@@ -46,6 +46,7 @@ type Series struct {
 	runs        int  // number of runs so far
 	leader      *int // the first cell that kept up with the load, or nil; others may then end early if they fall behind
 	runsInFull  bool // no run may end early
+	isOutOfTime bool // the budget has refused a run
 }
 
 // Job is one run of a series.
@@ -102,12 +103,31 @@ func (s *Series) Go(ctx context.Context) (*Report, error) {
 	// Runs end early only because the leader kept up. Without the leader, one of their cells may be the best.
 	leaderIsRuledOut := s.leader != nil && !report.Rows[*s.leader].Eligible
 	anyEndedEarly := compare.ShortenedNotes(report.Results) != nil
-	if leaderIsRuledOut && anyEndedEarly {
-		s.Logf("the setting that kept up is ruled out; repeating the shortened runs in full")
-		s.runsInFull = true
-		return s.runRoundsAndFinal(ctx)
+	if !leaderIsRuledOut || !anyEndedEarly || s.isOutOfTime {
+		return report, nil
 	}
-	return report, nil
+	s.Logf("the setting that kept up is ruled out; repeating the shortened runs in full")
+	s.runsInFull = true
+	repeated, err := s.runRoundsAndFinal(ctx)
+	if err == nil && s.isOutOfTime { // it may lack stored runs, such as the one that ruled out the leader
+		s.Logf("the budget is too small for that; reporting the shortened runs")
+		return report, nil
+	}
+	return repeated, err
+}
+
+// fits reports whether the budget has time for a run before the final.
+func (s *Series) fits(step Step) bool {
+	fits := s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs)
+	s.isOutOfTime = s.isOutOfTime || !fits
+	return fits
+}
+
+// hasTime reports whether the budget has time for runs of the final.
+func (s *Series) hasTime(needed time.Duration) bool {
+	fits := s.Budget == 0 || time.Since(s.start)+needed <= s.Budget
+	s.isOutOfTime = s.isOutOfTime || !fits
+	return fits
 }
 
 func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
@@ -153,7 +173,7 @@ func (s *Series) runRounds(ctx context.Context) (*Report, error) {
 			steps = slices.DeleteFunc(steps, func(later Step) bool { return behind[later.Cell] })
 			continue
 		}
-		if !s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs) {
+		if !s.fits(step) {
 			s.Logf("the budget is exhausted; skipping %s", result.RunsText(len(steps)))
 			break
 		}
@@ -195,7 +215,7 @@ func (s *Series) repeatNoisy(ctx context.Context, runs [][]*result.Result, behin
 			return report, nil
 		}
 		step := Step{Cell: cells[0], Round: len(runs[cells[0]]) + 1}
-		if !s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs) {
+		if !s.fits(step) {
 			report.skipRepeats(cells)
 			return report, nil
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
@@ -113,5 +115,38 @@ func TestRunsAreShortenedOnlyBehindAnEligibleSetting(t *testing.T) {
 		if decision != sweep.Recommended || (cell == first) == failsLater || shortened != 1 || noted == failsLater {
 			t.Errorf("the first cell fails later: %t; %s cell %d after %d shortened runs:\n%s", failsLater, decision, cell, shortened, doctest.Screen(t, r))
 		}
+	}
+}
+
+// The budget may run out while the shortened runs are repeated. The run that has ruled out the leader must still count.
+func TestSpentBudgetLosesNoRun(t *testing.T) {
+	t.Parallel()
+	for budget := 30 * time.Second; budget <= 3*time.Minute; budget += 5 * time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			first, hasFailed, stored := sweep.Order(2, 2, 0)[0].Cell, false, map[string]*result.Result{}
+			s, _ := sweeptest.SeriesOf(t, profile.Axis{Key: "workers.prefetch", Values: []string{"8", "64"}}, func(job sweep.Job) *result.Result {
+				if r := stored[job.Dir]; r != nil && r.Run.Shortened == nil {
+					return r
+				}
+				time.Sleep(10 * time.Second)
+				r := sweeptest.Measured(500, 20, 1)
+				switch {
+				case job.Cell != first:
+					r = sweeptest.Measured(200, 900, 1)
+				case filepath.Base(job.Dir) == "02":
+					r, hasFailed = sweeptest.Fails(result.Fail, 3, "a threshold"), true
+				}
+				if r.Rates.Offered = new(500.0); job.Objective != "" {
+					r.Run.Shortened = &result.Shortened{Objective: job.Objective, Reason: "it falls behind"}
+				}
+				stored[job.Dir] = r
+				return r
+			})
+			s.Budget, s.Pairs = budget, 1
+			r := must.Get(s.Go(t.Context()))(t)
+			if row := r.Rows[first]; hasFailed && (row.Eligible || row.Runs < 2) {
+				t.Errorf("with a budget of %v, the cell that failed its second run is eligible: %t, after %d runs", budget, row.Eligible, row.Runs)
+			}
+		})
 	}
 }

@@ -8,7 +8,9 @@ import (
 	"strings"
 )
 
-// This file has message.versions: the types of message that each order gets.
+// This file has message.versions. The load consists of orders, and each order gets one message of each type in that list, such
+// as created, paid and shipped. load.aggregates.open orders are in progress at once, so that many messages of one type
+// come before the first of the next.
 
 // MessageVersion is one type of message. What it leaves out comes from the Message that lists it.
 type MessageVersion struct {
@@ -69,7 +71,8 @@ func (m *Message) RoutingKeys() (keys []string) {
 	return keys
 }
 
-// KeyOfType returns the key at which the i-th type has, or lacks, a setting such as message.body.
+// KeyOfType returns where the user should edit a setting of the i-th type, such as message.body: at that key if
+// the type inherits it, and otherwise under message.versions.
 func (m *Message) KeyOfType(i int, key string) string {
 	if len(m.Versions) == 0 {
 		return key

@@ -2,7 +2,6 @@ package result
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"spillway/internal/profile"
@@ -49,7 +48,7 @@ func (r *Result) Stimuli() Stimuli {
 }
 
 // InHandAtKills returns how many messages or requests the service had begun and not finished when
-// faults killed it. A commit whose response is held leaves its message unfinished.
+// faults killed it. The fault crash-after-commit keeps the response to a commit from the service, so that message counts too.
 func (r *Result) InHandAtKills() (n int64) {
 	for _, f := range r.Faults {
 		n += f.Evidence.Count(profile.CounterMessagesInHand)
@@ -58,49 +57,6 @@ func (r *Result) InHandAtKills() (n int64) {
 		}
 	}
 	return n
-}
-
-// FaultName returns the kind of a fault, and its class unless that is "". The caller escapes it.
-func FaultName(kind, class string) string { return Joined(" of class ", kind, class) }
-
-// Name returns the fault's FaultName, and the number of its workers unless it hit all.
-func (f Fault) Name() string {
-	if f.Workers > 0 {
-		return FaultName(f.Kind, f.Class) + " in " + Plural(f.Workers, "worker")
-	}
-	return FaultName(f.Kind, f.Class)
-}
-
-// IsDisruption is false for a standing fault, which hit some workers until the load ended. See profile.Profile.IsStanding.
-func (f Fault) IsDisruption() bool { return f.Workers == 0 || f.Storm != nil }
-
-// HasDisruption reports whether the run had a fault to recover from.
-func (r *Result) HasDisruption() bool { return slices.ContainsFunc(r.Faults, Fault.IsDisruption) }
-
-// FaultsWorstFirst returns the faults, starting with the disruption that caused the highest message age.
-// Where that was not measured, as in older results, the longest disruption is first.
-func FaultsWorstFirst(r *Result) []Fault {
-	faults := slices.Clone(r.Faults)
-	slices.SortStableFunc(faults, func(a, b Fault) int {
-		switch {
-		case a.IsDisruption() && !b.IsDisruption():
-			return -1
-		case b.IsDisruption() && !a.IsDisruption():
-			return 1
-		}
-		return cmp.Or(cmp.Compare(OrZero(b.OldestAgeSeconds), OrZero(a.OldestAgeSeconds)), cmp.Compare(b.disruptionSeconds(), a.disruptionSeconds()))
-	})
-	return faults
-}
-
-// disruptionSeconds returns the length of the fault and of the recovery, or 0 if the system stayed
-// in its steady state.
-func (f Fault) disruptionSeconds() float64 {
-	storm := cmp.Or(f.Storm, &Storm{})
-	if storm.Outcome == StormStable {
-		return 0
-	}
-	return f.EndSeconds - f.StartSeconds + OrZero(cmp.Or(storm.RecoverySeconds, storm.RecoveryAtLeastSeconds))
 }
 
 // evidenceLabels has the keys of Fault.Evidence whose own words would not tell a reader what was counted.
@@ -122,7 +78,7 @@ var evidenceLabels = map[profile.Counter]string{
 	profile.CounterSlowAnswers:          "slow responses",
 }
 
-// EvidenceLabel returns the words for a key of Fault.Evidence. The caller escapes them.
+// EvidenceLabel returns the words for a key of Fault.Evidence. An unknown key comes from a file, so a page must escape them.
 func EvidenceLabel(key profile.Counter) string {
 	return cmp.Or(evidenceLabels[key], strings.ReplaceAll(string(key), "_", " "))
 }

@@ -80,9 +80,10 @@ func (r *run) instances(offered int64) []result.Instance {
 func (r *run) messages() result.Messages {
 	a := &r.Account
 	c := r.ledger.Counts()
+	unknown := a.Unknown + a.NoOutcome - a.OutboxPending // a message that is still in the outbox is known to be unsent
 	return result.Messages{
 		Offered: a.Offered, Shed: a.Shed, Confirmed: a.Confirmed, Returned: a.Returned, Nacked: a.Nacked,
-		Unknown: a.Unknown + a.NoOutcome - a.OutboxPending, OutboxPending: a.OutboxPending, Publishes: a.Publishes, Republished: a.Republished,
+		Unknown: unknown, OutboxPending: a.OutboxPending, Publishes: a.Publishes, Republished: a.Republished,
 		Delivered: c.Delivered, Redelivered: c.Redelivered, DuplicateDeliveries: c.Duplicates, RetriesScheduled: c.Retried,
 		Applied: a.Applied, Refused: a.Refused, Ignored: a.Ignored, Parked: a.Parked, ParkedByReason: byEveryReason(c.ParkedFor),
 		GivenUp: &a.GivenUp, QueuedAtEnd: a.Queued, Expired: a.Expired, Settled: a.Settled, Lost: a.Lost, DuplicateEffects: a.DuplicateEffects,
@@ -120,19 +121,22 @@ func (r *run) rates() result.Rates {
 	per := perSecond(end.at - start.at)
 	s := start.counts
 	e := end.counts
+	firstConfirms := (e.Confirmed - e.Repeated) - (s.Confirmed - s.Repeated)
 	rates := result.Rates{
-		Offered: per(e.Offered - s.Offered), Confirmed: per(e.Confirmed - e.Repeated - s.Confirmed + s.Repeated), Delivered: per(e.Delivered - s.Delivered),
+		Offered: per(e.Offered - s.Offered), Confirmed: per(firstConfirms), Delivered: per(e.Delivered - s.Delivered),
 		Acked: per(e.Acked - s.Acked), Applied: per(doneBetween(&start, &end, r.History)), Parked: per(e.Parked - s.Parked),
 	}
 
+	// Without a check of effects, doneBetween has counted the messages that the service settled.
 	if r.History != nil && r.Profile.Unchecked() {
 		rates.Settled = rates.Applied
 	}
 
-	if r.History != nil && r.Account.Settled > 0 && !r.observed().Lacks(result.SeeEffects) { // the commits name only some messages
+	// If effects were seen for only some messages, the settled ones are all that left the queue without being parked.
+	if r.History != nil && r.Account.Settled > 0 && !r.observed().Lacks(result.SeeEffects) {
 		ended, _ := r.History.Count(start.at, end.at)
 		parked := e.Parked - s.Parked
-		if drops := &r.Account.Drops; drops.Setting != "" { // the history lacks what the broker may have dead-lettered
+		if drops := &r.Account.Drops; drops.Setting != "" { // the broker may have parked them itself, and then they are not in ended
 			parked = 0
 		}
 		rates.Settled = per(max(0, ended-parked))

@@ -103,6 +103,8 @@ type answer struct {
 	runs          int
 }
 
+var errNotOneLoad = errors.New("the search does not have exactly one load")
+
 // parseAnswer parses the output of `spillway search --json`.
 func (q *question) parseAnswer(output []byte) (a answer, err error) {
 	if !q.outage {
@@ -113,8 +115,11 @@ func (q *question) parseAnswer(output []byte) (a answer, err error) {
 		return answer{found.Sustained, result.OrZero(found.Missed), len(found.Probes)}, nil
 	}
 	var found search.OutageReport
-	if err := json.Unmarshal(output, &found); err != nil || len(found.Loads) != 1 {
-		return a, fmt.Errorf("%d loads, %w in\n%s", len(found.Loads), err, output)
+	if err := json.Unmarshal(output, &found); err != nil {
+		return a, fmt.Errorf("%w in\n%s", err, output)
+	}
+	if len(found.Loads) != 1 {
+		return a, fmt.Errorf("%w in\n%s", errNotOneLoad, output)
 	}
 	load := found.Loads[0]
 	return answer{load.Survived, result.OrZero(load.Missed), len(load.Probes)}, nil

@@ -16,8 +16,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Series runs a sweep: rounds over all cells, followed by a final, which compares two of them in
-// pairs of runs.
+// Series runs a sweep. A cell is one combination of the varied values. Each round runs every cell once, and the
+// final then compares the two best cells in pairs of runs.
 type Series struct {
 	Name       string // name of the profile
 	Axes       []profile.Axis
@@ -137,8 +137,8 @@ func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
 	}
 	report.Dir = s.Dir
 	report.Adjusted = adjustedKeys(s.Axes, s.Profiles)
-	// If a finalist gives up, the final withdraws it for good and replaces report.Choice. The new
-	// finalists need another final.
+	// If a finalist loses or parks valid messages, the final withdraws it and replaces report.Choice. The new
+	// finalists need another final. No final can rank timers that kept their length in shortened runs.
 	for report.Choice.HasRunnerUp() && len(report.UnscaledTimers) == 0 {
 		tested := report.Choice
 		if err = s.runFinal(ctx, report); err != nil {
@@ -162,7 +162,7 @@ func (s *Series) runRounds(ctx context.Context) (*Report, error) {
 	steps := Order(len(s.Cells), s.Repeat, s.Seed)
 	round := 1
 	runs := make([][]*result.Result, len(s.Cells))
-	behind := make([]bool, len(s.Cells))
+	behind := make([]bool, len(s.Cells)) // so far behind the best cell that it cannot win
 	for len(steps) > 0 {
 		step := steps[0]
 		if s.StopEarly && step.Round > round { // before each new round, drop the cells that can no longer win
@@ -239,8 +239,8 @@ func keptUp(r *result.Result) bool {
 }
 
 // earlyStopObjective returns the Job.Objective of a cell's run, or "" if the run must not end
-// early. No run ends early in a sweep with conditions, since a setting that falls behind under one
-// condition may still be the best.
+// early. No run ends early in a sweep that also varies a condition, such as the load, since a setting that
+// falls behind under one condition may still be the best.
 func (s *Series) earlyStopObjective(cell int) string {
 	mayEndEarly := s.StopEarly && !s.runsInFull && !slices.ContainsFunc(s.Axes, IsCondition)
 	anotherKeptUp := s.leader != nil && *s.leader != cell

@@ -45,7 +45,7 @@ const (
 
 // Config describes the consumers.
 type Config struct {
-	// UserService is set for a user's service whose effects are checked. Its Handled events carry only
+	// UserService is set for a user's service. Its Handled events carry only
 	// the finish time, so the tracker takes the delivery times from Delivered events.
 	UserService bool
 	// Unreported reports whether the user's service has turned out to produce no Handled events. Its deliveries are
@@ -56,7 +56,8 @@ type Config struct {
 	// Classes is the number of message classes, and ClassOf returns that of a message. It may be nil.
 	Classes int
 	ClassOf func(seq int64) int
-	// LeftTier returns when a delivered message left its retry tier, whose delay expired at due. If it is nil, that is due.
+	// LeftTier returns when a delivered message left its retry tier, whose delay expired at due.
+	// Without it, a message counts as leaving as soon as its delay expires.
 	LeftTier func(due, delivered time.Duration) time.Duration
 }
 
@@ -182,7 +183,7 @@ func (t *Tracker) Retried(e event.Retried) {
 	}
 	h.readyAt = e.At + e.Delay
 	h.inTier = true
-	sharers := time.Duration(max(1, h.batch))
+	sharers := time.Duration(max(1, h.batch)) // the messages of a batch share their handler's time
 	switch {
 	case t.cfg.UserService:
 		h.hasFailed = true
@@ -273,7 +274,7 @@ type Totals struct {
 	// and belongs to Broker if no confirm arrives.
 	Unconfirmed float64
 
-	// The same of the messages that failed and never took effect; see Tracker.EndHistories.
+	// These are like Messages and Seconds, for the messages that failed and never took effect; see Tracker.EndHistories.
 	unfinished        int64
 	unfinishedSeconds [numStages]float64
 }
@@ -291,7 +292,7 @@ func (t *Tracker) Totals() (sum Totals) {
 	return sum
 }
 
-// ByClass returns the Totals of each class. It is much slower, since it reads every ring.
+// ByClass returns the Totals of each class. It is much slower, since it looks at every message that still waits for its confirm.
 func (t *Tracker) ByClass() []Totals {
 	sums := make([]Totals, max(1, t.cfg.Classes))
 	for i := range t.shards {

@@ -124,7 +124,7 @@ func (e *statusError) Error() string {
 	return text
 }
 
-// isRetryable reports whether err is a connection error or a transient status.
+// isRetryable is true for a transient status, and for any error that is not a response, such as a lost connection.
 func isRetryable(err error) bool {
 	statusErr, isStatus := errors.AsType[*statusError](err)
 	if !isStatus {

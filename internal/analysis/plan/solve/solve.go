@@ -1,14 +1,15 @@
 // Package solve finds the settings with which a model meets every scenario of a question. It is the same search for the
 // built-in workers, for a user's service, and for the advice of a run.
 //
-// The search finds the smallest sizes of a first design. What these miss, or what smaller ones would miss, is evidence that
-// calls for remedies. Each remedy leads to further designs, which are sized in turn. The preferred solution is then
-// confirmed by a long simulation.
+// The search finds the smallest sizes of a first design. It then looks at the objectives that these miss, or that keep
+// them from being smaller, and picks remedies such as more attempts. Each remedy leads to further designs, which are sized in
+// turn. The preferred solution is then confirmed by a long simulation. This file has the types of the search.
 //
 // Terms:
 //   - An item is an entry of topology.queues, or the whole system if it has none.
 //   - A size is what the search raises to give an item more capacity, such as its number of workers.
 //   - A design is a choice of all other settings.
+//   - The margin is the share by which the system may be slower than measured, at least model.MinMargin.
 //
 // Invariant: the result does not depend on the number of CPUs, since each batch of designs is fixed before it is sized.
 package solve
@@ -39,7 +40,7 @@ type Range struct {
 	Least, Most int
 	Current     int // what the user has today; it may be outside the range
 
-	// Peaks are the sizes, in rising order, after which capacity falls at first. Only a system of one item has them.
+	// Peaks are the sizes, in rising order, where the next larger size has less capacity. Only a system of one item has them.
 	Peaks []int
 }
 
@@ -51,7 +52,7 @@ type Question struct {
 	Survives  time.Duration // the longest outage that the user's retries outlast
 
 	// IsAdvice asks for a change to a run that has missed. That change must keep the margin, and may use any remedy.
-	// Its designs are sized one at a time, since they share a budget of events.
+	// Its designs are sized one at a time, since together they may simulate only so many events.
 	IsAdvice bool
 	OnDesign func(Design) // for progress; may be nil
 }
@@ -64,13 +65,13 @@ type Design struct {
 
 	// Only the built-in workers have the following settings.
 	AddsBreaker    bool
-	FitsBreaker    bool // its keys suit the calls of one worker, and the outage
-	OpenFor        time.Duration
-	SharedLimit    bool      // workers.rate_limit is the quota
-	QueueLimits    []float64 // by item
-	Connections    int       // the most that the pool of each worker has
+	FitsBreaker    bool          // the breaker's settings are adapted to the calls of one worker, and to the outage
+	OpenFor        time.Duration // workers.breaker.open_for
+	SharedLimit    bool          // workers.rate_limit is the quota
+	QueueLimits    []float64     // by item
+	Connections    int           // the most that the pool of each worker has
 	Linger         *time.Duration
-	RoundSize      int
+	RoundSize      int  // workers.poll.size
 	AddsPartitions bool // kafka.partitions are raised to a multiple of the workers
 	MaxAckPending  int
 
@@ -81,7 +82,7 @@ type Design struct {
 	// messages that a worker finishes during the round trip of an ack. If 8 handlers finish 3 messages in that time, a
 	// headroom of 2 gives a prefetch of 8 + 2*3.
 	PrefetchHeadroom int
-	KeepsPrefetch    bool // instead, as far as the concurrency allows
+	KeepsPrefetch    bool // keeps the user's prefetch instead of PrefetchHeadroom, as far as the concurrency allows
 
 	Remedies []Remedy // those that have led to it from a first design
 }

@@ -166,7 +166,7 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	flags.StringVar(&f.disk, "disk", "", "disk space that a broker may use before its alarm, as a `size` such as 50GB")
 	flags.StringVar(&f.memory, "memory", "", "memory that a broker may use before its alarm, as a `size` such as 4GB")
 	flags.Float64SliceVar(&f.day, "day", nil, "daily load curve, as comma-separated `fractions` of --rate for equal intervals")
-	flags.Int64Var(&f.backlog, "backlog", 0, "number of queued messages to drain; --rate is then the load that still arrives")
+	flags.Int64Var(&f.backlog, "backlog", 0, "number of queued messages to drain; --rate is then the load that still arrives, and may be 0")
 	durationVar(flags, &f.within, "within", 0, "target drain time for --backlog, or else for the --outage, such as 15m")
 	flags.IntVar(&f.spare, "spare", 0, "number of workers or instances that may be lost, in each queue")
 	flags.BoolVar(&f.isCheck, "check", false, "judge the profile's own settings instead of planning")

@@ -46,7 +46,7 @@ func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLi
 	}
 
 	// This plan has run a profile. The next one reads that run instead, so its flags must state what the profile did.
-	tookRateFromProfile := f.rate == 0 && !f.hasLoadBesidesRate()
+	tookRateFromProfile := f.rate == 0 && pl.Request.Rate > 0 && !f.hasOtherSourceOfRate()
 	if tookRateFromProfile {
 		forPlan = forPlan.withFlag("rate", plainNumber(pl.Request.Rate))
 	}

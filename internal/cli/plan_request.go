@@ -38,6 +38,9 @@ func (f *planFlags) newPlanner() (*planrun.Planner, error) {
 	if f.section != nil || f.isCheck { // either makes objectives of the thresholds
 		pl.Question.Section = &q.Plan
 	}
+	statesRate := f.isTyped("rate") || q.Rate != nil
+	hasProfile := f.profile != "" || pl.Question.Section != nil // the rate of mere runs says nothing about production
+	pl.Question.OnlyBacklog = f.backlog != 0 && f.rate == 0 && (statesRate || !hasProfile)
 	return pl, nil
 }
 
@@ -86,7 +89,7 @@ func (f *planFlags) checkOutage() error {
 }
 
 func (f *planFlags) checkValues() error {
-	needsRate := !f.hasLoadBesidesRate() && f.profile == ""
+	needsRate := !f.hasOtherSourceOfRate() && f.profile == "" && f.backlog == 0
 	switch {
 	case !(f.rate > 0) && (needsRate || f.rate != 0):
 		return fmt.Errorf("%w: --rate %g: want messages per second above 0, or --backlog", exit.ErrUsage, f.rate)
@@ -101,9 +104,9 @@ func (f *planFlags) checkValues() error {
 	return nil
 }
 
-// hasLoadBesidesRate reports whether a backlog, a traffic file or the profile's section plan says what to plan for.
-func (f *planFlags) hasLoadBesidesRate() bool {
-	return f.backlog != 0 || f.traffic != "" || f.section != nil || f.isCheck
+// hasOtherSourceOfRate reports whether a traffic file or the profile's section plan can stand in for --rate.
+func (f *planFlags) hasOtherSourceOfRate() bool {
+	return f.traffic != "" || f.section != nil || f.isCheck
 }
 
 // parseBytesFlag parses a size with an optional unit. It returns 0 for "".

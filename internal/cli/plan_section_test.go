@@ -60,6 +60,28 @@ func TestPlanSection_holdsTheQuestion(t *testing.T) {
 	}
 }
 
+// The profile has 5 msg/s. A backlog would seem to drain sooner without them.
+func TestPlan_drainsABacklogBesideTheRateOfTheProfile(t *testing.T) {
+	t.Parallel()
+	file := writeProfile(t, mailProfile)
+	for name, row := range map[string]struct {
+		section string
+		args    []string
+		want    float64
+	}{
+		"a section":              {"plan: {backlog: 1000}", nil, 5},
+		"a profile and a flag":   {"", []string{file, "--backlog", "1000"}, 5},
+		"a key of 0":             {"plan: {backlog: 1000, rate: 0}", nil, 0},
+		"a flag of 0":            {"plan: {backlog: 1000}", []string{"--rate", "0"}, 0},
+		"runs without a profile": {"", []string{"--backlog", "1000"}, 0},
+	} {
+		answer, code, stderr := planFrom(t, row.section, row.args...)
+		if asked := answer.Asked; asked.Backlog != 1000 || asked.RatePerSecond != row.want {
+			t.Errorf("%s: exit %d, the question is %+v, want %g msg/s; %s", name, code, asked, row.want, stderr)
+		}
+	}
+}
+
 func TestPlan_limitsTheStormByItsShortName(t *testing.T) {
 	t.Parallel()
 	answer, _, _ := planFrom(t, "", "--rate", "5", "--outage", "1min", "--outage-calls", "fail", "--slo", "storm<1k/s")

@@ -25,6 +25,9 @@ type Question struct {
 	Path        string        // of the scenario in the profile
 	OutageClass string        // "" for that of the profile's fault, or else all
 	OutageCalls string        // profile.CallsFail or CallsHang; "" for what the profile's fault does, or else CallsFail
+
+	// OnlyBacklog says that no messages arrive while the backlog drains. Otherwise a rate of 0 stands for load.rate.
+	OnlyBacklog bool
 }
 
 // IsItem reports whether the question is an item of plan.scenarios.
@@ -66,7 +69,7 @@ func (pl *Planner) takeQuestion(p *profile.Profile, runs ...model.Run) error {
 	}
 	pl.hasQuestion = true
 
-	if req.Rate == 0 && req.Backlog == 0 {
+	if req.Rate == 0 && !pl.Question.OnlyBacklog {
 		req.Rate = p.Load.Rate
 		pl.storeInSection("rate=" + format.Exact(req.Rate))
 	}

@@ -104,7 +104,7 @@ Exit codes:
 	flags.IntVar(&f.pairs, "pairs", defaultFinalPairs(), "maximum number of pairs in the final between the two best combinations")
 	flags.Uint64Var(&f.seed, "seed", 1, "seed for the run order and the sample")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "shorten or skip the runs of combinations that are far behind, and stop the final once it is decided")
-	durationVar(flags, &f.budget, "budget", 0, "time limit for all runs; those that would exceed it are skipped and reported")
+	durationVar(flags, &f.budget, "budget", 0, "time limit for all runs, of which up to half is kept for the final; runs that do not fit are skipped and reported")
 	f.addMaxRateFlag(cmd, "capacity is not checked without it")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)

@@ -106,6 +106,10 @@ func addDay(s *document.Section, day []plan.DayInterval) {
 		workers = append(workers, h.Workers)
 	}
 
-	s.Note(document.Useful, "Day", fmt.Sprintf("%d to %d workers are needed", slices.Min(workers), slices.Max(workers)))
+	needed := result.Plural(slices.Max(workers), "worker")
+	if fewest := slices.Min(workers); fewest < slices.Max(workers) {
+		needed = fmt.Sprintf("%d to %s", fewest, needed)
+	}
+	s.Note(document.Useful, "Day", "the load needs "+needed)
 	s.Add(table)
 }

@@ -29,7 +29,7 @@ func Plan(p *plan.Plan, folder document.Folder) *document.Document {
 
 	addSettingsTable(d, p)
 	addVerification(d.Section("Predicted and measured"), p.Verification, document.Important, folder)
-	addDrain(d.Section("Draining "+format.Count(p.Asked.Backlog)+" messages"), p)
+	addDrain(d.Section("Draining "+format.Count(p.Asked.Backlog)+" messages with the planned settings"), p)
 	addFleet(d.Section("The fleet"), p)
 	addExpected(d.Section("What to expect"), p)
 	addLimits(d.Section("What breaks first"), p)

@@ -8,6 +8,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/model"
 	"spillway/internal/model/workermodel"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -45,7 +46,7 @@ func (pl *planner) addCertainty(disagreements []string) {
 	}
 
 	for _, objective := range pl.forecast.BorderlineObjectives(pl.req.SLOs) {
-		certainty.AddCaveat("%s holds in some simulated runs and not in others", objective)
+		certainty.AddCaveat("%s holds in some simulated runs and not in others", profile.WithShortNames(objective))
 	}
 
 	certainty.SetLevel()

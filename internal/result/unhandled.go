@@ -50,10 +50,11 @@ var percentileKeys = []percentileKey{{"p1", 0.01}, {"p50", 0.5}, {"p90", 0.9}, {
 
 // ValidMessages are the valid messages after the warm-up.
 type ValidMessages struct {
-	Handled  *Latency                // nil without any
-	Quantile func(q float64) float64 // of the handled ones, in seconds
-	Ages     []float64               // of the unfinished ones, ascending
-	Failed   int64                   // parked, shed or lost
+	Handled    *Latency                // nil without any
+	Quantile   func(q float64) float64 // of the handled ones, in seconds
+	Ages       []float64               // of the unfinished ones, ascending
+	WithoutAge int64                   // further unfinished ones, whose age is unknown and counts as 0
+	Failed     int64                   // parked, shed or lost
 }
 
 // Latency returns the value for Unhandled.Latency.
@@ -62,7 +63,7 @@ func (v *ValidMessages) Latency() map[string]Bounds {
 	if handled == nil {
 		handled = &Latency{}
 	}
-	total := handled.Count + int64(len(v.Ages)) + v.Failed
+	total := handled.Count + v.unfinished() + v.Failed
 	if total == 0 {
 		return nil
 	}
@@ -71,12 +72,14 @@ func (v *ValidMessages) Latency() map[string]Bounds {
 	for _, p := range percentileKeys {
 		rank := max(1, int64(math.Round(p.share*float64(total))))
 		all[p.name] = Bounds{
-			AtLeast: Number(v.atRank(rank, handled.Count, v.Ages)), // as if the unfinished ones were handled now
-			AtMost:  Number(v.atRank(rank, handled.Count, nil)),    // as if they never were
+			AtLeast: Number(v.atRank(rank-v.WithoutAge, handled.Count, v.Ages)), // as if the unfinished ones were handled now
+			AtMost:  Number(v.atRank(rank, handled.Count, nil)),                 // as if they never were
 		}
 	}
 	return all
 }
+
+func (v *ValidMessages) unfinished() int64 { return int64(len(v.Ages)) + v.WithoutAge }
 
 func (v *ValidMessages) mean(handled *Latency) (b Bounds) {
 	sum := handled.Mean * float64(handled.Count)
@@ -84,9 +87,9 @@ func (v *ValidMessages) mean(handled *Latency) (b Bounds) {
 		sum += age
 	}
 	if v.Failed == 0 {
-		b.AtLeast = Number(sum / float64(handled.Count+int64(len(v.Ages))))
+		b.AtLeast = Number(sum / float64(handled.Count+v.unfinished()))
 	}
-	if len(v.Ages) == 0 {
+	if v.unfinished() == 0 {
 		b.AtMost = b.AtLeast
 	}
 	return b
@@ -175,7 +178,7 @@ func OfValidMessages(r *Result, path string) Figure {
 // Text returns the time as Figure.LatencyText does.
 func (b Bounds) Text() string { return b.figure().LatencyText() }
 
-// LatencyText returns the figure as a time, or says that it has no upper bound.
+// LatencyText returns the figure as a time. If it has no upper bound, or its bounds are far apart, it says which bound that is.
 func (f Figure) LatencyText() string {
 	switch {
 	case !f.isKnown:
@@ -184,6 +187,8 @@ func (f Figure) LatencyText() string {
 		return beyondAnyLimit
 	case math.IsInf(f.High, 1):
 		return "over " + DurationText(f.Low)
+	case f.High > 2*f.Low:
+		return "at most " + DurationText(f.High)
 	default:
 		return DurationText(f.High)
 	}

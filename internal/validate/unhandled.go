@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"iter"
 	"math"
 	"slices"
 
@@ -18,114 +19,153 @@ type UnhandledMessage struct {
 	Fate      account.Fate
 	IsInvalid bool // it can never succeed
 	IsWarmup  bool
-
-	isAllowed bool
 }
 
 // Unhandled is the evidence for result.Unhandled.
 type Unhandled struct {
-	Messages []UnhandledMessage // oldest first
+	// Messages yields the oldest first, and can be iterated repeatedly. It is no list, since a run may have millions. It may be nil.
+	Messages iter.Seq[UnhandledMessage]
 	// Quantile returns a quantile of the handled messages' latencies in seconds: of a class, or of all for "".
 	Quantile func(class string, q float64) float64
 }
 
 // Count adds the messages to the totals, classes and queues of res, which must have its latencies and counts.
 func (u *Unhandled) Count(res *result.Result, p *profile.Profile) {
-	u.excuseUnprocessable(countUnprocessable(p, &res.Messages, 0))
-	u.applyAllowances(allowancesOf(p))
-
-	lacksTimes := res.Latency.Sojourn == nil && res.Messages.Applied+res.Messages.Refused+res.Messages.Settled > 0
-	count := func(class string, handled *result.Latency, includes func(class int) bool) *result.Unhandled {
-		counts, valid := u.tally(includes)
-		if counts != nil && !lacksTimes {
-			valid.Handled = handled
-			valid.Quantile = func(q float64) float64 { return u.Quantile(class, q) }
-			counts.Latency = valid.Latency()
-		}
-		return counts
+	classes := p.Load.ClassNames()
+	var total unhandledTally
+	byClass := make([]unhandledTally, len(classes))
+	byQueue := make([]unhandledTally, len(p.Topology.QueueNames()))
+	classesOfQueue := make([][]int, len(byQueue))
+	for i := range byQueue {
+		classesOfQueue[i] = p.ClassesOfQueue(i)
 	}
 
-	res.Unhandled = count("", res.Latency.Sojourn, func(int) bool { return true })
-	for i, name := range p.Load.ClassNames() {
+	for m, isAllowed := range u.validMessages(countUnprocessable(p, &res.Messages, 0), allowancesOf(p)) {
+		total.add(m, isAllowed)
+		if len(classes) > 0 {
+			byClass[m.Class].add(m, isAllowed)
+		}
+		for i := range byQueue {
+			if len(classes) == 0 || slices.Contains(classesOfQueue[i], int(m.Class)) {
+				byQueue[i].count(m, isAllowed)
+			}
+		}
+	}
+
+	lacksTimes := res.Latency.Sojourn == nil && res.Messages.Applied+res.Messages.Refused+res.Messages.Settled > 0
+	withLatency := func(t *unhandledTally, class string, handled *result.Latency) *result.Unhandled {
+		if t.counts != nil && !lacksTimes {
+			slices.Sort(t.valid.Ages)
+			t.valid.Handled = handled
+			t.valid.Quantile = func(q float64) float64 { return u.Quantile(class, q) }
+			t.counts.Latency = t.valid.Latency()
+		}
+		return t.counts
+	}
+
+	res.Unhandled = withLatency(&total, "", res.Latency.Sojourn)
+	for i, name := range classes {
 		if c := res.Classes[name]; c != nil {
-			c.Unhandled = count(name, c.Latency.Sojourn, func(class int) bool { return class == i })
+			c.Unhandled = withLatency(&byClass[i], name, c.Latency.Sojourn)
 		}
 	}
 	for i, name := range p.Topology.QueueNames() {
-		if q, classes := res.Queues[name], p.ClassesOfQueue(i); q != nil {
-			q.Unhandled, _ = u.tally(func(class int) bool { return len(p.Load.Classes) == 0 || slices.Contains(classes, class) })
+		if q := res.Queues[name]; q != nil {
+			q.Unhandled = byQueue[i].counts
 		}
 	}
 }
 
-// excuseUnprocessable makes n further parked messages invalid, which are known only by their number.
-func (u *Unhandled) excuseUnprocessable(n int64) {
-	for i := range u.Messages {
-		if m := &u.Messages[i]; n > 0 && m.Fate == account.FateParked && !m.IsInvalid {
-			m.IsInvalid = true
-			n--
-		}
-	}
-}
-
-// applyAllowances marks the messages that fit every allowance that covers them. The invalid ones come first, since they
-// are part of the count that the profile limits.
-func (u *Unhandled) applyAllowances(all []allowance) {
-	for _, invalid := range []bool{true, false} {
-		for i := range u.Messages {
-			m := &u.Messages[i]
-			if m.IsInvalid != invalid {
-				continue
+// validMessages yields each valid message, and whether it fits every allowance that covers it. It uses up the allowances.
+// The invalid messages take theirs first, since they are part of the count that the profile limits.
+func (u *Unhandled) validMessages(unprocessable int64, all []allowance) iter.Seq2[UnhandledMessage, bool] {
+	return func(yield func(UnhandledMessage, bool) bool) {
+		for m := range u.excusing(unprocessable) {
+			if m.IsInvalid {
+				takeAllowances(all, &m)
 			}
-
-			isCovered, isExcess := false, false
-			for j := range all {
-				if a := &all[j]; a.covers(m) {
-					a.left--
-					isCovered = true
-					isExcess = isExcess || a.left < 0
-				}
+		}
+		for m := range u.excusing(unprocessable) {
+			if !m.IsInvalid && !yield(m, takeAllowances(all, &m)) {
+				return
 			}
-			m.isAllowed = isCovered && !isExcess
 		}
 	}
 }
 
-// tally counts the valid messages of some classes. counts is nil without any.
-func (u *Unhandled) tally(includes func(class int) bool) (counts *result.Unhandled, valid result.ValidMessages) {
-	for _, m := range u.Messages {
-		if m.IsInvalid || !includes(int(m.Class)) {
-			continue
+// excusing yields the messages, and makes n further parked ones invalid, which are known only by their number.
+func (u *Unhandled) excusing(n int64) iter.Seq[UnhandledMessage] {
+	return func(yield func(UnhandledMessage) bool) {
+		if u.Messages == nil {
+			return
 		}
-		if counts == nil {
-			counts = &result.Unhandled{}
-		}
-
-		isUnfinished := m.Fate == account.FateQueued || m.Fate == account.FateUnknown
-		switch {
-		case m.isAllowed:
-			counts.Allowed++
-		case isUnfinished:
-			counts.Unfinished++
-			counts.OldestSeconds = max(counts.OldestSeconds, m.Age)
-		case m.Fate == account.FateLost:
-			counts.Lost++
-		case m.Fate == account.FateShed, m.Fate == account.FateRejected:
-			counts.Shed++
-		default:
-			counts.Parked++
-		}
-
-		switch {
-		case m.isAllowed, m.IsWarmup:
-		case isUnfinished:
-			valid.Ages = append(valid.Ages, m.Age)
-		default:
-			valid.Failed++
+		left := n
+		for m := range u.Messages {
+			if left > 0 && m.Fate == account.FateParked && !m.IsInvalid {
+				m.IsInvalid = true
+				left--
+			}
+			if !yield(m) {
+				return
+			}
 		}
 	}
-	slices.Sort(valid.Ages)
-	return counts, valid
+}
+
+// takeAllowances counts a message against the allowances that cover it. It reports whether there is one, and none is exceeded.
+func takeAllowances(all []allowance, m *UnhandledMessage) bool {
+	isCovered, isExcess := false, false
+	for i := range all {
+		if a := &all[i]; a.covers(m) {
+			a.left--
+			isCovered = true
+			isExcess = isExcess || a.left < 0
+		}
+	}
+	return isCovered && !isExcess
+}
+
+// unhandledTally sums the valid messages of the run, of a class or of a queue.
+type unhandledTally struct {
+	counts *result.Unhandled // nil without any
+	valid  result.ValidMessages
+}
+
+func (m *UnhandledMessage) isUnfinished() bool {
+	return m.Fate == account.FateQueued || m.Fate == account.FateUnknown
+}
+
+// add counts a message, and records it for the latency.
+func (t *unhandledTally) add(m UnhandledMessage, isAllowed bool) {
+	t.count(m, isAllowed)
+	switch {
+	case isAllowed, m.IsWarmup:
+	case !m.isUnfinished():
+		t.valid.Failed++
+	case m.Age == 0:
+		t.valid.WithoutAge++
+	default:
+		t.valid.Ages = append(t.valid.Ages, m.Age)
+	}
+}
+
+func (t *unhandledTally) count(m UnhandledMessage, isAllowed bool) {
+	if t.counts == nil {
+		t.counts = &result.Unhandled{}
+	}
+	switch counts := t.counts; {
+	case isAllowed:
+		counts.Allowed++
+	case m.isUnfinished():
+		counts.Unfinished++
+		counts.OldestSeconds = max(counts.OldestSeconds, m.Age)
+	case m.Fate == account.FateLost:
+		counts.Lost++
+	case m.Fate == account.FateShed, m.Fate == account.FateRejected:
+		counts.Shed++
+	default:
+		counts.Parked++
+	}
 }
 
 // allowance is a number of messages that a profile allows.

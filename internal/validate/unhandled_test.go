@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -42,7 +43,7 @@ func (e evidence) judge(p *profile.Profile) *result.Result {
 		res.OldestAge.Unsettled.Max = l.Max
 	}
 
-	unhandled := validate.Unhandled{Messages: slices.Clone(e.others), Quantile: quantile}
+	unhandled := validate.Unhandled{Messages: slices.Values(e.others), Quantile: quantile}
 	unhandled.Count(res, p)
 	f := validate.Findings{CutShort: e.isInterrupted}
 	if e.isInterrupted {
@@ -149,5 +150,33 @@ func TestUnhandled_worseIsNeverBetter(t *testing.T) {
 	}
 	if misses < 100 {
 		t.Errorf("only %d of the drawn runs miss their limit", misses)
+	}
+}
+
+// A run that could not be audited has as many such messages as it offered.
+func TestUnhandled_takesNoMemoryForEachMessage(t *testing.T) { //nolint:paralleltest // it counts the allocations of the whole process
+	const n = 1_000_000
+	unhandled := validate.Unhandled{
+		Messages: func(yield func(validate.UnhandledMessage) bool) {
+			for i := 0; i < n && yield(validate.UnhandledMessage{Fate: account.FateUnknown}); i++ {
+				continue
+			}
+		},
+		Quantile: func(_ string, q float64) float64 { return q },
+	}
+	res := &result.Result{Observed: result.SeeAll}
+	res.Latency.Sojourn = &result.Latency{Count: n}
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	unhandled.Count(res, &profile.Profile{})
+	runtime.ReadMemStats(&after)
+	if taken := after.TotalAlloc - before.TotalAlloc; taken > n || res.Unhandled.Unfinished != n {
+		t.Errorf("%d bytes for %d unfinished messages, want less than a byte for each of %d", taken, res.Unhandled.Unfinished, n)
+	}
+	for key, want := range map[string]string{"p50": "at most 1.00 s", "p99": "over 980 ms"} {
+		if got := res.Unhandled.Latency[key].Text(); got != want {
+			t.Errorf("%s is %s, want %s", key, got, want)
+		}
 	}
 }

@@ -103,7 +103,7 @@ func (y retryingSystem) run(p *profile.Profile) *result.Result {
 		}
 	}
 
-	(&validate.Unhandled{Messages: others, Quantile: quantile}).Count(r, p)
+	(&validate.Unhandled{Messages: slices.Values(others), Quantile: quantile}).Count(r, p)
 	return r
 }
 

@@ -108,7 +108,7 @@ func TestChanceIsNamed(t *testing.T) {
 	for bound, left := range map[string]bool{"170ms": true, "5s": false} {
 		made := planned(t, plan.Request{Rate: 200, Size: p.Load.Size, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<"+bound)}, p, c)
 		said := plantest.Text(made)
-		if got := strings.Contains(said, "oldest_age_seconds.unsettled.max<"+bound+" holds in some simulated runs"); got != left || left == (made.Certainty.Level == plan.Good) {
+		if got := strings.Contains(said, "age<"+bound+" holds in some simulated runs"); got != left || left == (made.Certainty.Level == plan.Good) {
 			t.Errorf("chance is named: %v, want %v, in\n%s", got, left, said)
 		}
 		if *made.Least.OldestAgeMaxSeconds > 0.17 || *made.Greatest.OldestAgeMaxSeconds < 0.17 || !strings.Contains(said, " ms to ") {
